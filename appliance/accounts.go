@@ -12,7 +12,7 @@ import (
 func (a *Appliance) accountsFeature() feature {
 	a.pages.ConnectPages = &connectui.Pages{AppPasswords: a.circle, AccountFinder: a.circle, LoginFlows: a.authenticator, Status: a.statusMonitor, PublicDomain: a.workingDomain}
 	return feature{
-		operations: ops.Accounts{Circle: a.circle, Spaces: a.spaceProvider}.Operations(),
+		operations: ops.Accounts{Circle: a.circle, Spaces: a.spaceProvider, Audit: a.auditLog}.Operations(),
 		services:   []service{{name: "session revocation", run: a.sessionRevocations.Run, outlivesRequests: true}},
 	}
 }

@@ -284,7 +284,7 @@ func (a *Appliance) openCircle() (err error) {
 		BoxKey: a.boxIdentity.Key, Dir: a.cfg.StateDir, RaftNode: a.raftNode, Host: a.p2pHost,
 		Authenticator: a.authenticator, Hasher: hasher, Logger: a.log, NodeStatus: a.raftNode.Status, ReleaseHooks: a.releaseManager.Hooks(),
 		WasMember: a.boxIdentity.DiskStateAtStartup == recovery.DiskHasCircle, FallbackMembers: a.identityRecord.Get().Members(), Now: a.raftNode.AgreedTime,
-		GiftDefaults: a.giftDefaults, Storage: a.raftNode,
+		OnPasswordReset: a.recordPasswordReset, GiftDefaults: a.giftDefaults, Storage: a.raftNode,
 	})
 	return err
 }

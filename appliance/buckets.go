@@ -12,7 +12,7 @@ import (
 // bucketsFeature manages the S3 buckets of the circle.
 func (a *Appliance) bucketsFeature() feature {
 	return feature{
-		operations: ops.Buckets{Circle: a.circle, Buckets: a.Buckets()}.Operations(),
+		operations: ops.Buckets{Circle: a.circle, Buckets: a.Buckets(), Audit: a.auditLog}.Operations(),
 		pages:      a.pagesWithKey(&bucketsui.Pages{Buckets: a.Buckets(), StatusReport: a.statusMonitor.Report}),
 	}
 }

@@ -24,6 +24,7 @@ type feature struct {
 func (a *Appliance) openFeatures() {
 	a.operations = ops.NewRegistry(ops.Config{Circle: a.circle, BoxID: a.boxIdentity.ID, Restriction: a.restriction})
 	for _, open := range []func() feature{
+		a.auditFeature,
 		a.statusFeature,
 		a.accountsFeature,
 		a.pairingFeature,

@@ -26,8 +26,8 @@ func (a *Appliance) filesFeature() feature {
 		})
 	}
 	return feature{operations: slices.Concat(
-		ops.Files{Circle: a.circle, Spaces: a.spaceProvider, Buckets: a.Buckets(), Export: source, Logger: a.log}.Operations(),
-		ops.Rewinds{Service: a.rewindService}.Operations(),
+		ops.Files{Circle: a.circle, Spaces: a.spaceProvider, Buckets: a.Buckets(), Export: source, Logger: a.log, Audit: a.auditLog}.Operations(),
+		ops.Rewinds{Service: a.rewindService, Audit: a.auditLog}.Operations(),
 	)}
 }
 

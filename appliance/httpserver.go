@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"redhen/appliance/account/audit"
 	"redhen/appliance/account/cookie"
 	"redhen/appliance/account/langpref"
 	"redhen/appliance/docs"
@@ -58,6 +59,7 @@ type frontends struct {
 	claimCode        string          // code that a user enters to prove ownership of the box, to become its keeper or reset a forgotten password
 	languagePrefs    *langpref.Store // each user's preferred language
 	alertNotifier    *alert.Notifier
+	auditLog         *audit.Log
 	activityService  *activity.Service
 	oidcProvider     *oidc.Provider
 	serviceHost      *servicehost.Host

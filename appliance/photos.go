@@ -51,7 +51,7 @@ const importMountDir = "/run/redhen/guest"
 // importFeature imports photos. Only a box that runs from its SD card offers disks to import from.
 // On any other machine the disks belong to the administrator.
 func (a *Appliance) importFeature() feature {
-	f := feature{operations: ops.Imports{Circle: a.circle, Spaces: a.spaceProvider, LanguagePrefs: a.languagePrefs}.Operations()}
+	f := feature{operations: ops.Imports{Circle: a.circle, Spaces: a.spaceProvider, LanguagePrefs: a.languagePrefs, Audit: a.auditLog}.Operations()}
 	if !a.servesHTTP() || a.boxIdentity.IsKeyless {
 		return f
 	}

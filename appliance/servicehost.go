@@ -21,7 +21,7 @@ import (
 // servicesFeature connects external programs to the circle, and lets users log in to them.
 func (a *Appliance) servicesFeature() feature {
 	f := feature{
-		operations: ops.Services{Circle: a.circle, Console: a.serviceConsole(), Move: a.serviceHost.Move}.Operations(),
+		operations: ops.Services{Circle: a.circle, Console: a.serviceConsole(), Move: a.serviceHost.Move, Audit: a.auditLog}.Operations(),
 		services:   []service{{name: "OpenID Connect key", run: a.oidcProvider.Run}},
 	}
 	if !a.boxIdentity.IsKeyless {

@@ -16,7 +16,7 @@ import (
 func (a *Appliance) sitesFeature() feature {
 	shared := a.frontendServices
 	f := feature{
-		operations: ops.Sites{Circle: a.circle, Sites: a.Sites()}.Operations(),
+		operations: ops.Sites{Circle: a.circle, Sites: a.Sites(), Audit: a.auditLog}.Operations(),
 		services:   []service{{name: "site drafts", run: shared.draftPreparer.Run, restrictedModes: modeKeyless, outlivesRequests: true}},
 	}
 	if !a.servesHTTP() {

@@ -149,11 +149,21 @@ func (c *Circle) ResetPassword(ctx context.Context, login, password string) erro
 	if err != nil {
 		return err
 	}
-	if err := c.proposePasswordChange(ctx, put, password, ""); err != nil {
+	if err := c.proposePasswordReset(ctx, put, password, ""); err != nil {
 		return err
 	}
 	err = c.recordPasswordReset(ctx, acc)
 	c.requestRekeyAfterReset(ctx, acc.ID, password)
+	return err
+}
+
+// proposePasswordReset is like proposePasswordChange, and reports the outcome to OnPasswordReset.
+func (c *Circle) proposePasswordReset(ctx context.Context, put circlestate.PutAccount, password string, helper ident.AccountID) error {
+	err := c.proposePasswordChange(ctx, put, password, helper)
+	if c.cfg.OnPasswordReset != nil {
+		accounts, _ := c.Accounts() // the reset is reported even without the helper's name
+		c.cfg.OnPasswordReset(put.Account.ID, account.DisplayNames(accounts)[helper], err)
+	}
 	return err
 }
 

@@ -104,6 +104,9 @@ type Config struct {
 
 	// GiftDefaults returns the settings that a gift inherits from this box. It may be nil.
 	GiftDefaults func() bootconfig.Settings
+	// OnPasswordReset, if it is not nil, is called with the outcome of each attempt to set a password
+	// without the old one. helper is the name of the keeper who issued the reset code, if any.
+	OnPasswordReset func(user ident.AccountID, helper string, err error)
 	// Storage may be nil. The keeper's share then cannot be changed.
 	Storage Storage
 

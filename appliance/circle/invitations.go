@@ -67,7 +67,7 @@ func (c *Circle) ResetPasswordWithCode(ctx context.Context, code, password strin
 	if err != nil {
 		return circlestate.Account{}, err
 	}
-	if err := c.proposePasswordChange(ctx, put, password, resetCode.IssuedBy); err != nil {
+	if err := c.proposePasswordReset(ctx, put, password, resetCode.IssuedBy); err != nil {
 		return circlestate.Account{}, err
 	}
 	about := map[string]string{"name": put.Account.LoginName}

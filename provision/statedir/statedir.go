@@ -38,6 +38,7 @@ const (
 	SetupLanguageFile       = "language"
 	KeeperShareFile         = "keeper-share"
 	RequestedDomainFile     = "wished-name"
+	AuditOutboxFile         = "audit-outbox"
 	ReportedAlertsFile      = "told"
 	InheritanceWaitFile     = "torch"
 	UptimeFile              = "running"

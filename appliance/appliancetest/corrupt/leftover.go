@@ -71,6 +71,7 @@ func leftoverRecipes() map[string]leftoverRecipe {
 		"keeper share":  {content: "50\n"},
 		"imports":       {content: `[{"account":"of another circle","space":"nobody","stage":"done"}]`},
 		"told":          {content: `{"keeper":"of another circle"}`},
+		"audit outbox":  {content: `{"00/files":{"user":"00","notice":{"kind":"files"},"store":true,"event":true}}`},
 		"ended links":   {content: "\x00\x00\x00\x00\x00\x00\x00\x70of a link that nobody has made.."},
 		"sent":          {content: `{"sent":1000,"at":"1999-01-01T00:00:00Z"}`},
 		"traffic":       {content: `{"1999-01-01":1000}`},

@@ -41,6 +41,12 @@ type Key struct {
 	CreatedAt time.Time
 }
 
+// RecordID returns the ID under which the key is stored among its account's app passwords.
+func (k Key) RecordID() string {
+	_, recordID, _ := parseKeyID(k.ID)
+	return recordID
+}
+
 // KeyOptions describes a new access key.
 type KeyOptions struct {
 	Bucket     string // the name of a bucket, or "" for all buckets of the user

@@ -2,6 +2,7 @@ package web
 
 import (
 	"errors"
+	"slices"
 
 	"redhen/appliance/account"
 	"redhen/appliance/frontend/api"
@@ -127,6 +128,9 @@ func (q *request) passwordChangedFlash(text string) page.Flash {
 	n := page.Flash{Text: text}
 	if acc, err := q.cfg.AccountService.Account(q.UserSession.LoginName); err == nil && len(acc.AppPasswords) > 0 {
 		n.Details, n.Link, n.LinkText = []string{q.Translate("me.password.apps", "n", len(acc.AppPasswords))}, "/me#connected", q.Translate("me.password.apps.link")
+	}
+	if warning, ok := q.features.resetWarning(q.Request); ok {
+		n.Details, n.Link, n.LinkText = slices.Concat(n.Details, []string{warning.Text}, warning.Details), warning.Link, warning.LinkText
 	}
 	return n
 }

@@ -21,6 +21,9 @@ type Features struct {
 	ConnectPages  *connectui.Pages
 	RecoveryPages *recoveryui.Pages
 	Routes        []page.Routes
+	// ResetWarning returns a message about the credentials that were created since the user's password
+	// was reset, if there are any. It may be nil.
+	ResetWarning func(*page.Request) (page.Flash, bool)
 }
 
 // validate checks that the required fields are set.
@@ -69,3 +72,10 @@ func (s *Server) encryptionStatus() disklock.Status {
 
 // isOutOfCircle reports whether this box has split from its circle, or has been declared stolen.
 func (s *Server) isOutOfCircle() bool { return s.cfg.Splits != nil && s.cfg.Splits.Exclusion() != nil }
+
+func (f Features) resetWarning(q *page.Request) (page.Flash, bool) {
+	if f.ResetWarning == nil {
+		return page.Flash{}, false
+	}
+	return f.ResetWarning(q)
+}

@@ -132,6 +132,10 @@ func (q *request) handleLogin() error {
 		q.RedirectFlash(page.SafeRedirectPath(f.Get("to")), page.Flash{IsError: true, Text: q.Translate("guessed", "n", stats.failureCount, "since", q.FormatTime(stats.firstFailureTime)), Details: []string{q.Translate("guessed.do")}})
 		return nil
 	}
+	if warning, ok := q.features.resetWarning(q.Request); ok {
+		q.RedirectFlash(page.SafeRedirectPath(f.Get("to")), warning)
+		return nil
+	}
 	if offer, ok := q.newPasskeyOffer(); ok {
 		q.RedirectFlash(page.SafeRedirectPath(f.Get("to")), offer)
 		return nil

@@ -1,6 +1,7 @@
 package alert
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -127,6 +128,20 @@ func (a *Notifier) SendTestMail(ctx context.Context, user ident.AccountID) error
 		return ErrNoMailServer
 	}
 	return a.sendTestMailVia(ctx, user, mailCfg.Server, to.EmailAddress)
+}
+
+// SendNotice sends a user an email in the user's language. It does nothing if the user has no email
+// address, or the circle has no mail server.
+func (a *Notifier) SendNotice(ctx context.Context, user ident.AccountID, compose func(*i18n.Translator) (subject, text string)) error {
+	mailCfg, err := a.MailSettings()
+	to, contactErr := a.Contact(user)
+	c, circleErr := a.cfg.LoadCircle()
+	if err = errors.Join(err, contactErr, circleErr); err != nil || mailCfg.Host == "" || to.EmailAddress == "" {
+		return err
+	}
+	w, msg := cmp.Or(a.cfg.UserLanguage(ctx, user), i18n.ForLanguage(to.Lang), i18n.English()), mail.Message{To: to.EmailAddress, ID: rand.Text()}
+	msg.Subject, msg.Text = compose(w)
+	return a.cfg.SendMail(ctx, mailCfg.Server, a.addSenderAndFooter(w, c.Name, c.LocalHouseName, msg))
 }
 
 func (a *Notifier) sendTestMailVia(ctx context.Context, user ident.AccountID, s mail.Server, to string) error {

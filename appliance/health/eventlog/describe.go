@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"redhen/appliance/health/status"
@@ -82,6 +83,9 @@ func withFullNames(v circlestate.View, e circlestate.Event) circlestate.Event {
 		userAttrs = []string{"keeper", "name"}
 	case "encryption-on", "encryption-off", "encryption-never", "recovery-code-replaced", "unlock-approved":
 		userAttrs = []string{"keeper"}
+	}
+	if strings.HasPrefix(e.Type, "socket-") { // written by package audit
+		userAttrs = []string{"name"}
 	}
 	for _, attr := range userAttrs {
 		if a, ok := v.AccountByName(e.Attrs[attr]); ok && a.FullName != "" {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"redhen/appliance/account/audit"
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
 	"redhen/provision/ident"
@@ -14,6 +15,7 @@ import (
 type Accounts struct {
 	Circle *circle.Circle
 	Spaces SpaceProvider
+	Audit  *audit.Log
 }
 
 // Operations returns the operations of this family.
@@ -104,8 +106,10 @@ func (s Accounts) listAppPasswords(_ context.Context, _ api.Caller, in api.Accou
 	return list, err
 }
 
-func (s Accounts) addAppPassword(ctx context.Context, _ api.Caller, in api.AddAppPasswordRequest) (api.AppPassword, error) {
+func (s Accounts) addAppPassword(ctx context.Context, by api.Caller, in api.AddAppPasswordRequest) (api.AppPassword, error) {
 	id, password, err := s.Circle.AddAppPassword(ctx, in.Login, in.Label)
+	user, _ := s.Circle.Account(in.Login) // without the account, err is set
+	auditFor(s.Audit, by, user.ID).RecordCommand(err, user.ID, audit.AppPassword, in.Label, id)
 	return api.AppPassword{ID: id, Label: in.Label, CreatedAt: time.Now(), Password: password}, err
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"redhen/appliance/account/audit"
 	"redhen/appliance/circle"
 	"redhen/appliance/feature/bucket"
 	"redhen/appliance/frontend/api"
@@ -16,6 +17,7 @@ import (
 type Buckets struct {
 	Circle  *circle.Circle
 	Buckets bucket.Buckets
+	Audit   *audit.Log
 }
 
 // Operations returns the operations of this family.
@@ -152,7 +154,9 @@ func (s Buckets) setRole(ctx context.Context, by api.Caller, in api.BucketMember
 		if err != nil {
 			return err
 		}
-		return s.Buckets.SetRole(ctx, user, name, member.ID, in.Role)
+		err = s.Buckets.SetRole(ctx, user, name, member.ID, in.Role)
+		auditFor(s.Audit, by, user).RecordCommand(err, user, audit.AccessChanged, name)
+		return err
 	})
 }
 
@@ -201,6 +205,7 @@ func (s Buckets) createKey(ctx context.Context, by api.Caller, in api.AccessKeyR
 		return api.AccessKey{}, err
 	}
 	key, err := s.Buckets.CreateKey(ctx, user, bucket.KeyOptions{Bucket: in.Bucket, Label: in.Label, IsReadOnly: in.IsReadOnly})
+	auditFor(s.Audit, by, user).RecordCommand(err, user, audit.AccessKey, key.Label, key.RecordID())
 	out := toAPIAccessKey(key)
 	out.Secret = key.Secret
 	return out, err

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"redhen/appliance/account/audit"
 	"redhen/appliance/circle"
 	"redhen/appliance/feature/bucket"
 	"redhen/appliance/files/space"
@@ -27,6 +28,7 @@ type Files struct {
 	Buckets bucket.Buckets
 	Export  export.Source
 	Logger  *slog.Logger
+	Audit   *audit.Log
 }
 
 // Operations returns the operations of this family.
@@ -80,6 +82,7 @@ func (s Files) spaceTree(ctx context.Context, by api.Caller, name string) (expor
 	buckets, _ := s.Buckets.All() // reading the space as files reports the same error
 	for _, b := range buckets {
 		if b.Name == name && (by.IsAtMachine() || b.DeletedAt.IsZero() && b.PermissionOf(by.Account) != circlestate.PermissionNone) {
+			auditRead(s.Audit, by, name)
 			return s.Export.Bucket(b), nil
 		}
 	}
@@ -87,6 +90,7 @@ func (s Files) spaceTree(ctx context.Context, by api.Caller, name string) (expor
 	if err != nil {
 		return nil, err
 	}
+	auditRead(s.Audit, by, name)
 	tree := s.Export.Space(fs, name)
 	if !by.IsAtMachine() {
 		tree.OmitOthersHidden(by.Account)
@@ -100,6 +104,7 @@ func (s Files) accountTree(by api.Caller, login string) (export.Tree, error) {
 		return s.Export.Everything(by.Translator, by.Account), nil
 	}
 	user, err := s.Circle.AccountIncludingRemoved(login)
+	auditFor(s.Audit, by, user.ID).RecordCommand(err, user.ID, audit.FilesRead, "")
 	return s.Export.Everything(by.Translator, user.ID), err
 }
 

@@ -7,6 +7,7 @@ import (
 	"io"
 	"sync"
 
+	"redhen/appliance/account/audit"
 	"redhen/appliance/account/langpref"
 	"redhen/appliance/circle"
 	"redhen/appliance/feature/importer"
@@ -26,6 +27,7 @@ type Imports struct {
 	Circle        *circle.Circle
 	Spaces        SpaceProvider
 	LanguagePrefs *langpref.Store
+	Audit         *audit.Log
 
 	// stores maps an importStoreKey to its *importer.SpaceStore. Concurrent requests share the store,
 	// so that they count their bytes against the same amount of free storage.
@@ -69,6 +71,7 @@ func (s Imports) store(ctx context.Context, by api.Caller, name string) (*import
 	if owner, _ := s.Circle.Account(name); !by.IsAtMachine() && owner.ID != by.Account {
 		return nil, "", refusal("import.error.not-own", api.CodeForbidden)
 	}
+	auditFor(s.Audit, by, fs.Account()).Record(fs.Account(), audit.PhotoImport, "")
 	store, _ := s.stores.LoadOrStore(importStoreKey{name, fs.Account()}, importer.NewSpaceStore(fs))
 	return store.(*importer.SpaceStore), fs.Account(), nil
 }

@@ -3,6 +3,7 @@ package ops
 import (
 	"context"
 
+	"redhen/appliance/account/audit"
 	"redhen/appliance/files/rewind"
 	"redhen/appliance/frontend/api"
 )
@@ -10,6 +11,7 @@ import (
 // Rewinds returns folders to an earlier time.
 type Rewinds struct {
 	Service *rewind.Service
+	Audit   *audit.Log
 }
 
 // Operations returns the operations of this family.
@@ -24,10 +26,14 @@ func (s Rewinds) Operations() []Operation {
 
 // open opens a space that the caller manages. At the machine, the caller acts as the owner.
 func (s Rewinds) open(by api.Caller, name string) (rewind.Space, error) {
-	if by.IsAtMachine() {
-		return s.Service.Open("", name)
+	if !by.IsAtMachine() {
+		return s.Service.Open(by.Account, name)
 	}
-	return s.Service.Open(by.Account, name)
+	sp, err := s.Service.Open("", name)
+	if err == nil {
+		auditRead(s.Audit, by, name) // a preview lists the names of files
+	}
+	return sp, err
 }
 
 func (s Rewinds) listBursts(ctx context.Context, by api.Caller, in api.PathRequest) ([]rewind.Burst, error) {

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 
+	"redhen/appliance/account/audit"
 	"redhen/appliance/circle"
 	"redhen/appliance/feature/service"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/servicehost"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 )
 
@@ -16,6 +18,7 @@ type Services struct {
 	Circle  *circle.Circle
 	Console service.Console
 	Move    func(context.Context, ident.ShardID) error
+	Audit   *audit.Log
 }
 
 // Operations returns the operations of this family.
@@ -70,12 +73,13 @@ func (s Services) create(ctx context.Context, _ api.Caller, in api.CreateService
 	return s.Console.Overview(ctx, created)
 }
 
-func (s Services) update(ctx context.Context, _ api.Caller, in api.UpdateServiceRequest) (service.Overview, error) {
+func (s Services) update(ctx context.Context, by api.Caller, in api.UpdateServiceRequest) (service.Overview, error) {
 	user, err := s.manager(in.As)
 	if err != nil {
 		return service.Overview{}, err
 	}
 	err = s.updateService(ctx, user, in.Service, in)
+	auditFor(s.Audit, by, user).RecordCommand(err, user, audit.AccessChanged, in.Service)
 	if err != nil {
 		return service.Overview{}, err
 	}
@@ -113,12 +117,13 @@ func (s Services) updateService(ctx context.Context, user ident.AccountID, name 
 	return s.Console.Update(ctx, user, name, service.Change(in.ServiceSettings))
 }
 
-func (s Services) addRunnerToken(ctx context.Context, _ api.Caller, in api.RunnerTokenRequest) (api.RunnerToken, error) {
+func (s Services) addRunnerToken(ctx context.Context, by api.Caller, in api.RunnerTokenRequest) (api.RunnerToken, error) {
 	user, err := s.manager(in.As)
 	if err != nil {
 		return api.RunnerToken{}, err
 	}
 	runner, token, err := s.Console.AddRunner(ctx, user, in.Service, in.Label)
+	auditFor(s.Audit, by, user).RecordCommand(err, user, audit.RunnerToken, in.Service, runner.ID)
 	return api.RunnerToken{ID: runner.ID, Token: token}, err
 }
 
@@ -158,12 +163,13 @@ func (s Services) restore(ctx context.Context, _ api.Caller, in api.ServiceReque
 	return s.Console.Restore(ctx, user, in.Service)
 }
 
-func (s Services) resetClientSecret(ctx context.Context, _ api.Caller, in api.ServiceRequest) (api.ServiceClient, error) {
+func (s Services) resetClientSecret(ctx context.Context, by api.Caller, in api.ServiceRequest) (api.ServiceClient, error) {
 	user, err := s.manager(in.As)
 	if err != nil {
 		return api.ServiceClient{}, err
 	}
 	secret, err := s.Console.ResetClientSecret(ctx, user, in.Service)
+	auditFor(s.Audit, by, user).RecordCommand(err, user, audit.ClientSecret, in.Service)
 	return api.ServiceClient{Issuer: s.Console.Issuer(), ClientID: in.Service, ClientSecret: secret}, err
 }
 

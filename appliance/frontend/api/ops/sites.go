@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"redhen/appliance/account/audit"
 	"redhen/appliance/circle"
 	"redhen/appliance/feature/sharedspace"
 	"redhen/appliance/feature/site"
@@ -28,6 +29,7 @@ import (
 type Sites struct {
 	Circle *circle.Circle
 	Sites  site.Sites
+	Audit  *audit.Log
 }
 
 // Operations returns the operations of this family.
@@ -208,7 +210,9 @@ func (s Sites) setAudience(ctx context.Context, by api.Caller, in api.SetAudienc
 		return api.Site{}, err
 	}
 	found.Audience = circlestate.SiteAudience(audience)
-	return s.toAPISite(found), s.Sites.SetAudience(ctx, user, found.Name, found.Audience)
+	err = s.Sites.SetAudience(ctx, user, found.Name, found.Audience)
+	auditFor(s.Audit, by, user).RecordCommand(err, user, audit.AccessChanged, found.Title)
+	return s.toAPISite(found), err
 }
 
 // pageReader returns the operation that serves pages. All its calls share one renderer.
@@ -219,6 +223,7 @@ func (s Sites) pageReader() func(context.Context, api.Caller, api.SitePageReques
 		if err != nil || !by.IsAtMachine() && !found.HasEditor(by.Account) {
 			return nil, cmp.Or(err, space.ErrNotFound)
 		}
+		auditRead(s.Audit, by, found.Name)
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			preventDisplay(w.Header())
 			pages.ServeSite(w, r, site.Visit{Site: found, Path: "/" + in.Path, BasePath: api.SitePagesPath(found.Name), Translator: by.Translator})
