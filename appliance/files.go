@@ -22,7 +22,7 @@ func (a *Appliance) filesFeature() feature {
 		a.pages.FilePages = filesui.New(filesui.Config{
 			SpaceOpener: a.spaceProvider, AccountLister: a.circle, Status: a.statusMonitor, TrashPurger: a.spaceProvider.TrashPurger(a.localTime), Authenticator: a.authenticator, Albums: new(a.Albums()), Sites: new(a.Sites()),
 			MonotonicNow: time.Now, ThumbnailGenerator: shared.thumbnailGenerator, UploadManager: shared.uploadManager, Organizer: shared.organizer, PhotoLibrary: shared.photoLibrary, Storage: a.spaceProvider,
-			Rewind: a.rewindService, RemoveAppPassword: a.circle.RemoveAppPassword, Export: source, Buckets: new(a.Buckets()),
+			Rewind: a.rewindService, Export: source, Buckets: new(a.Buckets()),
 		})
 	}
 	return feature{operations: slices.Concat(

@@ -33,12 +33,21 @@ type Files struct {
 
 // Operations returns the operations of this family.
 func (s Files) Operations() []Operation {
+	ofSpace, ofAccount := opener[export.Tree]{"Space", s.spaceTree}, opener[export.Tree]{"Login", s.accountTree}
 	return []Operation{
 		bind(api.ListSpaces, s.listSpaces),
-		bind(api.ListSpaceFiles, s.listSpaceFiles),
-		bindRaw(api.ReadSpaceFile, s.readSpaceFile),
-		bind(api.ListAccountFiles, s.listAccountFiles),
-		bindRaw(api.ReadAccountFile, s.readAccountFile),
+		bind(api.ListSpaceFiles, opened(ofSpace, func(ctx context.Context, t export.Tree, in api.SpaceFileRequest) ([]api.FileEntry, error) {
+			return listFiles(ctx, t, in.FileQuery)
+		})),
+		bindRaw(api.ReadSpaceFile, opened(ofSpace, func(ctx context.Context, t export.Tree, in api.SpaceFileRequest) (http.Handler, error) {
+			return s.readFile(ctx, t, in.FileQuery)
+		})),
+		bind(api.ListAccountFiles, opened(ofAccount, func(ctx context.Context, t export.Tree, in api.AccountFileRequest) ([]api.FileEntry, error) {
+			return listFiles(ctx, t, in.FileQuery)
+		})),
+		bindRaw(api.ReadAccountFile, opened(ofAccount, func(ctx context.Context, t export.Tree, in api.AccountFileRequest) (http.Handler, error) {
+			return s.readFile(ctx, t, in.FileQuery)
+		})),
 	}
 }
 
@@ -99,45 +108,13 @@ func (s Files) spaceTree(ctx context.Context, by api.Caller, name string) (expor
 }
 
 // accountTree returns the tree of all data of a user.
-func (s Files) accountTree(by api.Caller, login string) (export.Tree, error) {
+func (s Files) accountTree(_ context.Context, by api.Caller, login string) (export.Tree, error) {
 	if !by.IsAtMachine() { // a removed account may have had the caller's login name
 		return s.Export.Everything(by.Translator, by.Account), nil
 	}
 	user, err := s.Circle.AccountIncludingRemoved(login)
 	auditFor(s.Audit, by, user.ID).RecordCommand(err, user.ID, audit.FilesRead, "")
 	return s.Export.Everything(by.Translator, user.ID), err
-}
-
-func (s Files) listSpaceFiles(ctx context.Context, by api.Caller, in api.SpaceFileRequest) ([]api.FileEntry, error) {
-	tree, err := s.spaceTree(ctx, by, in.Space)
-	if err != nil {
-		return nil, err
-	}
-	return listFiles(ctx, tree, in.FileQuery)
-}
-
-func (s Files) readSpaceFile(ctx context.Context, by api.Caller, in api.SpaceFileRequest) (http.Handler, error) {
-	tree, err := s.spaceTree(ctx, by, in.Space)
-	if err != nil {
-		return nil, err
-	}
-	return s.readFile(ctx, tree, in.FileQuery)
-}
-
-func (s Files) listAccountFiles(ctx context.Context, by api.Caller, in api.AccountFileRequest) ([]api.FileEntry, error) {
-	tree, err := s.accountTree(by, in.Login)
-	if err != nil {
-		return nil, err
-	}
-	return listFiles(ctx, tree, in.FileQuery)
-}
-
-func (s Files) readAccountFile(ctx context.Context, by api.Caller, in api.AccountFileRequest) (http.Handler, error) {
-	tree, err := s.accountTree(by, in.Login)
-	if err != nil {
-		return nil, err
-	}
-	return s.readFile(ctx, tree, in.FileQuery)
 }
 
 func listFiles(ctx context.Context, tree export.Tree, q api.FileQuery) ([]api.FileEntry, error) {

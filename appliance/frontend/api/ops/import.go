@@ -42,15 +42,16 @@ type importStoreKey struct {
 // Operations returns the operations of this family.
 func (s Imports) Operations() []Operation {
 	s.stores = new(sync.Map)
+	store := opener[importStore]{"Space", s.store}
 	return convertErrors(explainImportError,
-		bind(api.GetImportTarget, s.target),
-		bind(api.ListPhotos, s.listPhotos),
-		bindAction(api.PutPhoto, s.putPhoto),
-		bindAction(api.AddPhotoMetadata, s.addMetadata),
-		bind(api.GetFingerprint, s.fingerprint),
-		bind(api.ListImports, s.list),
-		bind(api.WriteImportReport, s.writeReport),
-		bind(api.UndoImport, s.undo),
+		bind(api.GetImportTarget, opened(store, s.target)),
+		bind(api.ListPhotos, opened(store, s.listPhotos)),
+		bind(api.PutPhoto, openedAction(store, s.putPhoto)),
+		bind(api.AddPhotoMetadata, openedAction(store, s.addMetadata)),
+		bind(api.GetFingerprint, opened(store, s.fingerprint)),
+		bind(api.ListImports, opened(store, s.list)),
+		bind(api.WriteImportReport, opened(store, s.writeReport)),
+		bind(api.UndoImport, opened(store, s.undo)),
 	)
 }
 
@@ -61,49 +62,42 @@ func explainImportError(err error) error {
 	return err
 }
 
-// store returns the import store for a space, and the user for whom it acts. Like the import page,
-// a caller on the network can import only into their own files.
-func (s Imports) store(ctx context.Context, by api.Caller, name string) (*importer.SpaceStore, ident.AccountID, error) {
+type importStore struct {
+	*importer.SpaceStore
+	user ident.AccountID // for whom it acts
+}
+
+// store returns the import store for a space. Like the import page, a caller on the network can
+// import only into their own files.
+func (s Imports) store(ctx context.Context, by api.Caller, name string) (importStore, error) {
 	fs, err := openSpace(ctx, s.Spaces, by, name)
 	if err != nil {
-		return nil, "", err
+		return importStore{}, err
 	}
 	if owner, _ := s.Circle.Account(name); !by.IsAtMachine() && owner.ID != by.Account {
-		return nil, "", refusal("import.error.not-own", api.CodeForbidden)
+		return importStore{}, refusal("import.error.not-own", api.CodeForbidden)
 	}
 	auditFor(s.Audit, by, fs.Account()).Record(fs.Account(), audit.PhotoImport, "")
 	store, _ := s.stores.LoadOrStore(importStoreKey{name, fs.Account()}, importer.NewSpaceStore(fs))
-	return store.(*importer.SpaceStore), fs.Account(), nil
+	return importStore{store.(*importer.SpaceStore), fs.Account()}, nil
 }
 
-func (s Imports) target(ctx context.Context, by api.Caller, in api.SpaceRequest) (api.ImportTargetInfo, error) {
-	store, user, err := s.store(ctx, by, in.Space)
-	if err != nil {
-		return api.ImportTargetInfo{}, err
-	}
-	info := api.ImportTargetInfo{CanHide: s.checkVisibility(photometa.Hidden) == nil}
-	if tr := s.LanguagePrefs.PreferredTranslator(ctx, user); tr != nil {
+func (s Imports) target(ctx context.Context, store importStore, _ api.SpaceRequest) (info api.ImportTargetInfo, err error) {
+	info.CanHide = s.checkVisibility(photometa.Hidden) == nil
+	if tr := s.LanguagePrefs.PreferredTranslator(ctx, store.user); tr != nil {
 		info.Language = tr.Lang()
 	}
 	info.FreeBytes, err = store.FreeSpace(ctx)
 	return info, err
 }
 
-func (s Imports) listPhotos(ctx context.Context, by api.Caller, in api.SpaceRequest) ([]importer.ExistingFile, error) {
-	store, _, err := s.store(ctx, by, in.Space)
-	if err != nil {
-		return nil, err
-	}
+func (s Imports) listPhotos(ctx context.Context, store importStore, _ api.SpaceRequest) ([]importer.ExistingFile, error) {
 	list := []importer.ExistingFile{}
-	err = store.WalkExisting(ctx, func(f importer.ExistingFile) { list = append(list, f) })
+	err := store.WalkExisting(ctx, func(f importer.ExistingFile) { list = append(list, f) })
 	return list, err
 }
 
-func (s Imports) putPhoto(ctx context.Context, by api.Caller, in api.PutPhotoRequest) error {
-	store, _, err := s.store(ctx, by, in.Space)
-	if err != nil {
-		return err
-	}
+func (s Imports) putPhoto(ctx context.Context, store importStore, in api.PutPhotoRequest) error {
 	f := in.File
 	if f.Size != in.Size || f.Size <= 0 || !f.ModTime.IsZero() && !space.IsValidFileTime(f.ModTime) {
 		return ErrUnreadable
@@ -114,11 +108,7 @@ func (s Imports) putPhoto(ctx context.Context, by api.Caller, in api.PutPhotoReq
 	return store.Put(ctx, f, in.Content)
 }
 
-func (s Imports) addMetadata(ctx context.Context, by api.Caller, in api.PhotoMetadataRequest) error {
-	store, _, err := s.store(ctx, by, in.Space)
-	if err != nil {
-		return err
-	}
+func (s Imports) addMetadata(ctx context.Context, store importStore, in api.PhotoMetadataRequest) error {
 	var f importer.IncomingFile
 	if json.NewDecoder(io.LimitReader(in.Content, api.MaxRequestBodyBytes)).Decode(&f) != nil {
 		return ErrUnreadable
@@ -140,19 +130,11 @@ func (s Imports) checkVisibility(v photometa.Visibility) error {
 	return nil
 }
 
-func (s Imports) fingerprint(ctx context.Context, by api.Caller, in api.PathRequest) (manifest.Fingerprint, error) {
-	store, _, err := s.store(ctx, by, in.Space)
-	if err != nil {
-		return manifest.Fingerprint{}, err
-	}
+func (s Imports) fingerprint(ctx context.Context, store importStore, in api.PathRequest) (manifest.Fingerprint, error) {
 	return store.Fingerprint(ctx, in.Path)
 }
 
-func (s Imports) list(ctx context.Context, by api.Caller, in api.SpaceRequest) ([]api.PastImport, error) {
-	store, _, err := s.store(ctx, by, in.Space)
-	if err != nil {
-		return nil, err
-	}
+func (s Imports) list(ctx context.Context, store importStore, _ api.SpaceRequest) ([]api.PastImport, error) {
 	all, err := store.ListImports(ctx)
 	list := []api.PastImport{}
 	for _, i := range all {
@@ -161,11 +143,7 @@ func (s Imports) list(ctx context.Context, by api.Caller, in api.SpaceRequest) (
 	return list, err
 }
 
-func (s Imports) writeReport(ctx context.Context, by api.Caller, in api.ImportReportRequest) (api.PastImport, error) {
-	store, _, err := s.store(ctx, by, in.Space)
-	if err != nil {
-		return api.PastImport{}, err
-	}
+func (s Imports) writeReport(ctx context.Context, store importStore, in api.ImportReportRequest) (api.PastImport, error) {
 	text, err := io.ReadAll(io.LimitReader(in.Content, maxImportReportBytes+1))
 	if err != nil || len(text) > maxImportReportBytes {
 		return api.PastImport{}, space.ErrUploadTruncated
@@ -174,10 +152,6 @@ func (s Imports) writeReport(ctx context.Context, by api.Caller, in api.ImportRe
 	return api.PastImport{ID: in.ID, ReportPath: reportPath}, err
 }
 
-func (s Imports) undo(ctx context.Context, by api.Caller, in api.UndoImportRequest) (importer.UndoResult, error) {
-	store, _, err := s.store(ctx, by, in.Space)
-	if err != nil {
-		return importer.UndoResult{}, err
-	}
+func (s Imports) undo(ctx context.Context, store importStore, in api.UndoImportRequest) (importer.UndoResult, error) {
 	return store.UndoImport(ctx, in.ID, nil)
 }

@@ -16,16 +16,17 @@ type Rewinds struct {
 
 // Operations returns the operations of this family.
 func (s Rewinds) Operations() []Operation {
+	managed := opener[rewind.Space]{"Space", s.open}
 	return []Operation{
-		bind(api.ListBursts, s.listBursts),
-		bindAction(api.DismissBursts, s.dismissBursts),
-		bind(api.PreviewRewind, s.preview),
-		bindStream(api.Rewind, s.rewind),
+		bind(api.ListBursts, opened(managed, s.listBursts)),
+		bind(api.DismissBursts, openedAction(managed, s.dismissBursts)),
+		bind(api.PreviewRewind, opened(managed, s.preview)),
+		bindStream(api.Rewind, opened(managed, s.rewind)),
 	}
 }
 
 // open opens a space that the caller manages. At the machine, the caller acts as the owner.
-func (s Rewinds) open(by api.Caller, name string) (rewind.Space, error) {
+func (s Rewinds) open(_ context.Context, by api.Caller, name string) (rewind.Space, error) {
 	if !by.IsAtMachine() {
 		return s.Service.Open(by.Account, name)
 	}
@@ -36,35 +37,19 @@ func (s Rewinds) open(by api.Caller, name string) (rewind.Space, error) {
 	return sp, err
 }
 
-func (s Rewinds) listBursts(ctx context.Context, by api.Caller, in api.PathRequest) ([]rewind.Burst, error) {
-	sp, err := s.open(by, in.Space)
-	if err != nil {
-		return nil, err
-	}
+func (s Rewinds) listBursts(ctx context.Context, sp rewind.Space, in api.PathRequest) ([]rewind.Burst, error) {
 	return sp.Bursts(ctx, in.Path)
 }
 
-func (s Rewinds) dismissBursts(ctx context.Context, by api.Caller, in api.SpaceRequest) error {
-	sp, err := s.open(by, in.Space)
-	if err != nil {
-		return err
-	}
+func (s Rewinds) dismissBursts(ctx context.Context, sp rewind.Space, _ api.SpaceRequest) error {
 	return sp.Dismiss(ctx)
 }
 
-func (s Rewinds) preview(ctx context.Context, by api.Caller, in api.RewindRequest) (rewind.Preview, error) {
-	sp, err := s.open(by, in.Space)
-	if err != nil {
-		return rewind.Preview{}, err
-	}
+func (s Rewinds) preview(ctx context.Context, sp rewind.Space, in api.RewindRequest) (rewind.Preview, error) {
 	return sp.Preview(ctx, in.Request)
 }
 
-func (s Rewinds) rewind(_ context.Context, by api.Caller, in api.RewindRequest) (api.Job[api.RewindProgress], error) {
-	sp, err := s.open(by, in.Space)
-	if err != nil {
-		return nil, err
-	}
+func (s Rewinds) rewind(_ context.Context, sp rewind.Space, in api.RewindRequest) (api.Job[api.RewindProgress], error) {
 	return func(ctx context.Context, send func(api.RewindProgress)) (api.RewindProgress, error) {
 		var line api.RewindProgress
 		result, err := sp.Rewind(ctx, in.Request, func(done, total int) {

@@ -23,25 +23,32 @@ type Services struct {
 
 // Operations returns the operations of this family.
 func (s Services) Operations() []Operation {
+	as := opener[manager]{"As", s.manager}
 	return []Operation{
 		bind(api.ListServices, s.list),
-		bind(api.CreateService, s.create),
-		bind(api.UpdateService, s.update),
-		bind(api.MoveService, s.move),
-		bindAction(api.RemoveService, s.remove),
-		bindAction(api.RestoreService, s.restore),
-		bind(api.ResetClientSecret, s.resetClientSecret),
-		bind(api.AddRunnerToken, s.addRunnerToken),
-		bindAction(api.RevokeRunnerToken, s.revokeRunnerToken),
+		bind(api.CreateService, opened(as, s.create)),
+		bind(api.UpdateService, opened(as, s.update)),
+		bind(api.MoveService, opened(as, s.move)),
+		bind(api.RemoveService, openedAction(as, s.remove)),
+		bind(api.RestoreService, openedAction(as, s.restore)),
+		bind(api.ResetClientSecret, opened(as, s.resetClientSecret)),
+		bind(api.AddRunnerToken, opened(as, s.addRunnerToken)),
+		bind(api.RevokeRunnerToken, openedAction(as, s.revokeRunnerToken)),
 	}
 }
 
-// manager returns the user who acts.
-func (s Services) manager(login string) (ident.AccountID, error) {
+// manager is the user who acts.
+type manager struct {
+	id    ident.AccountID
+	audit *audit.Log // nil unless somebody else acts in the user's name
+}
+
+func (s Services) manager(_ context.Context, by api.Caller, login string) (manager, error) {
 	if login == "" {
-		return "", i18n.Refusal(api.CodeBadRequest, "services.error.no-manager")
+		return manager{}, i18n.Refusal(api.CodeBadRequest, "services.error.no-manager")
 	}
-	return s.optionalAccountID(login)
+	acc, err := s.Circle.Account(login)
+	return manager{acc.ID, auditFor(s.Audit, by, acc.ID)}, err
 }
 
 // optionalAccountID returns the account with the given login name, or "" for an empty name.
@@ -61,25 +68,17 @@ func (s Services) list(ctx context.Context, _ api.Caller, in api.UserRequest) ([
 	return s.Console.Overviews(ctx, user)
 }
 
-func (s Services) create(ctx context.Context, _ api.Caller, in api.CreateServiceRequest) (service.Overview, error) {
-	user, err := s.manager(in.As)
-	if err != nil {
-		return service.Overview{}, err
-	}
-	created, err := s.Console.Create(ctx, user, in.Service, service.Change(in.ServiceSettings))
+func (s Services) create(ctx context.Context, user manager, in api.CreateServiceRequest) (service.Overview, error) {
+	created, err := s.Console.Create(ctx, user.id, in.Service, service.Change(in.ServiceSettings))
 	if err != nil {
 		return service.Overview{}, err
 	}
 	return s.Console.Overview(ctx, created)
 }
 
-func (s Services) update(ctx context.Context, by api.Caller, in api.UpdateServiceRequest) (service.Overview, error) {
-	user, err := s.manager(in.As)
-	if err != nil {
-		return service.Overview{}, err
-	}
-	err = s.updateService(ctx, user, in.Service, in)
-	auditFor(s.Audit, by, user).RecordCommand(err, user, audit.AccessChanged, in.Service)
+func (s Services) update(ctx context.Context, user manager, in api.UpdateServiceRequest) (service.Overview, error) {
+	err := s.updateService(ctx, user.id, in.Service, in)
+	user.audit.RecordCommand(err, user.id, audit.AccessChanged, in.Service)
 	if err != nil {
 		return service.Overview{}, err
 	}
@@ -117,22 +116,14 @@ func (s Services) updateService(ctx context.Context, user ident.AccountID, name 
 	return s.Console.Update(ctx, user, name, service.Change(in.ServiceSettings))
 }
 
-func (s Services) addRunnerToken(ctx context.Context, by api.Caller, in api.RunnerTokenRequest) (api.RunnerToken, error) {
-	user, err := s.manager(in.As)
-	if err != nil {
-		return api.RunnerToken{}, err
-	}
-	runner, token, err := s.Console.AddRunner(ctx, user, in.Service, in.Label)
-	auditFor(s.Audit, by, user).RecordCommand(err, user, audit.RunnerToken, in.Service, runner.ID)
+func (s Services) addRunnerToken(ctx context.Context, user manager, in api.RunnerTokenRequest) (api.RunnerToken, error) {
+	runner, token, err := s.Console.AddRunner(ctx, user.id, in.Service, in.Label)
+	user.audit.RecordCommand(err, user.id, audit.RunnerToken, in.Service, runner.ID)
 	return api.RunnerToken{ID: runner.ID, Token: token}, err
 }
 
-func (s Services) move(ctx context.Context, _ api.Caller, in api.ServiceRequest) (service.Overview, error) {
-	user, err := s.manager(in.As)
-	if err != nil {
-		return service.Overview{}, err
-	}
-	found, err := s.Console.Lookup(user, in.Service)
+func (s Services) move(ctx context.Context, user manager, in api.ServiceRequest) (service.Overview, error) {
+	found, err := s.Console.Lookup(user.id, in.Service)
 	if err != nil {
 		return service.Overview{}, err
 	}
@@ -147,36 +138,20 @@ func (s Services) move(ctx context.Context, _ api.Caller, in api.ServiceRequest)
 	return s.Console.Overview(ctx, found)
 }
 
-func (s Services) remove(ctx context.Context, _ api.Caller, in api.ServiceRequest) error {
-	user, err := s.manager(in.As)
-	if err != nil {
-		return err
-	}
-	return s.Console.Remove(ctx, user, in.Service)
+func (s Services) remove(ctx context.Context, user manager, in api.ServiceRequest) error {
+	return s.Console.Remove(ctx, user.id, in.Service)
 }
 
-func (s Services) restore(ctx context.Context, _ api.Caller, in api.ServiceRequest) error {
-	user, err := s.manager(in.As)
-	if err != nil {
-		return err
-	}
-	return s.Console.Restore(ctx, user, in.Service)
+func (s Services) restore(ctx context.Context, user manager, in api.ServiceRequest) error {
+	return s.Console.Restore(ctx, user.id, in.Service)
 }
 
-func (s Services) resetClientSecret(ctx context.Context, by api.Caller, in api.ServiceRequest) (api.ServiceClient, error) {
-	user, err := s.manager(in.As)
-	if err != nil {
-		return api.ServiceClient{}, err
-	}
-	secret, err := s.Console.ResetClientSecret(ctx, user, in.Service)
-	auditFor(s.Audit, by, user).RecordCommand(err, user, audit.ClientSecret, in.Service)
+func (s Services) resetClientSecret(ctx context.Context, user manager, in api.ServiceRequest) (api.ServiceClient, error) {
+	secret, err := s.Console.ResetClientSecret(ctx, user.id, in.Service)
+	user.audit.RecordCommand(err, user.id, audit.ClientSecret, in.Service)
 	return api.ServiceClient{Issuer: s.Console.Issuer(), ClientID: in.Service, ClientSecret: secret}, err
 }
 
-func (s Services) revokeRunnerToken(ctx context.Context, _ api.Caller, in api.RevokeRunnerTokenRequest) error {
-	user, err := s.manager(in.As)
-	if err != nil {
-		return err
-	}
-	return s.Console.RevokeRunner(ctx, user, in.Service, in.ID)
+func (s Services) revokeRunnerToken(ctx context.Context, user manager, in api.RevokeRunnerTokenRequest) error {
+	return s.Console.RevokeRunner(ctx, user.id, in.Service, in.ID)
 }

@@ -78,10 +78,8 @@ type Config struct {
 	// PhotoLibrary has the thumbnails that were stored for photos before they were deleted. If it is
 	// nil, the trash page generates all of its thumbnails.
 	PhotoLibrary *photos.Library
-	// Rewind takes folders back in time, and RemoveAppPassword disconnects a device beforehand. If
-	// Rewind is nil, the pages do not offer that.
-	Rewind            *rewind.Service
-	RemoveAppPassword func(ctx context.Context, login, id string) error
+	// Rewind takes folders back in time. If it is nil, the pages do not offer that.
+	Rewind *rewind.Service
 	// Organizer identifies calendars and address books, which these pages must not delete or move.
 	// If it is nil, they are ordinary files.
 	Organizer *organizer.Organizer

@@ -37,12 +37,10 @@ type rewindBody struct {
 	TimeText            string
 	Changes, Exceptions []rewind.Line
 	CalendarsURL        string // the same preview with calendars and contacts included or left out
-	Devices             []deviceRow
+	Devices             []api.AppPassword
 }
 
 type burstRow struct{ URL, TimeText, Text, Folder string }
-
-type deviceRow struct{ ID, Name string }
 
 // rewindPage is a request to the pages of "Go back in time".
 type rewindPage struct {
@@ -154,27 +152,17 @@ func (q rewindPage) addPreview(body *rewindBody, params url.Values) error {
 	if preview.OmitsCalendars || preview.Request.IncludesCalendars {
 		body.CalendarsURL = previewURL(body.URL, to, !preview.Request.IncludesCalendars)
 	}
-	body.Devices, err = q.connectedDevices()
+	body.Devices, err = page.Get(q.Request, api.ListAppPasswords)
 	return err
 }
 
-// connectedDevices returns the user's app passwords.
-func (q rewindPage) connectedDevices() (list []deviceRow, _ error) {
-	accounts, err := q.cfg.AccountLister.Accounts()
-	for _, acc := range accounts {
-		for i := 0; acc.ID == q.UserSession.Account && i < len(acc.AppPasswords); i++ {
-			list = append(list, deviceRow{acc.AppPasswords[i].ID, acc.AppPasswords[i].Name})
-		}
-	}
-	return list, err
-}
-
-// disconnectDevices revokes the app passwords with the given IDs that the user still has.
-func (q rewindPage) disconnectDevices(ctx context.Context, ids []string) error {
-	devices, err := q.connectedDevices()
+// disconnectDevices revokes the app passwords that the form selects and that the user still has.
+func disconnectDevices(q *page.Request) error {
+	ids := q.R.PostForm["disconnect"]
+	devices, err := page.Get(q, api.ListAppPasswords)
 	for _, d := range devices {
 		if err == nil && (slices.Contains(ids, d.ID) || slices.Contains(ids, "all")) {
-			err = q.cfg.RemoveAppPassword(ctx, q.UserSession.LoginName, d.ID)
+			err = page.Run(q, api.RemoveAppPassword, api.RemoveAppPasswordRequest{ID: d.ID})
 		}
 	}
 	return err

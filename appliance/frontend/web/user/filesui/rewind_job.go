@@ -55,11 +55,8 @@ func (q rewindPage) handleRewindAction(f *page.Form) (err error) {
 		q.Redirect(q.rewindURL(q.path))
 		return nil
 	}
-	if ids := q.R.PostForm["disconnect"]; len(ids) > 0 {
-		disconnect := page.WithCommitTimeout(func(limited *page.Request) error { return q.disconnectDevices(limited.R.Context(), ids) })
-		if err := disconnect(new(*q.Request)); err != nil { // a copy, because its context ends with the call
-			return err
-		}
+	if err := page.WithCommitTimeout(disconnectDevices)(new(*q.Request)); err != nil { // a copy, because its context ends with the call
+		return err
 	}
 	work, err := page.Do(q.Request, api.Rewind.Job(), api.RewindRequest{Space: q.spaceName, Request: r})
 	if err != nil {

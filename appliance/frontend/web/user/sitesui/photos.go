@@ -103,12 +103,8 @@ func (s *siteRequest) handlePhotoPicker() error {
 }
 
 // handleAddPhoto adds the chosen photo to the draft of a page, and returns to the editor.
-func (s *siteRequest) handleAddPhoto() error {
+func (s *siteRequest) handleAddPhoto(f *page.Form) error {
 	b, err := s.newPhotoPickerData()
-	if err != nil {
-		return err
-	}
-	f, err := s.ParseForm()
 	if err != nil {
 		return err
 	}

@@ -115,7 +115,7 @@ func (p *Pages) Routes() page.Routes {
 		"GET /site/{site}/asset/{path...}": p.siteHandler((*siteRequest).handlePreviewAsset),
 		"POST /site/{site}/picture":        p.siteHandler((*siteRequest).handleUploadImage),
 		"GET /site/{site}/photos":          p.siteHandler((*siteRequest).handlePhotoPicker),
-		"POST /site/{site}/photos":         p.siteHandler((*siteRequest).handleAddPhoto),
+		"POST /site/{site}/photos":         p.siteHandler(withForm((*siteRequest).handleAddPhoto)),
 
 		"GET /site/{site}/entries":  p.siteHandler((*siteRequest).handleAppEntriesPage),
 		"POST /site/{site}/entries": p.siteHandler(withForm((*siteRequest).handleRemoveAppEntries)),
