@@ -124,8 +124,13 @@ func newPasskeyHandler(t *testing.T, b *testBox) http.Handler {
 // probePasskeys sends invalid responses to real passkey challenges.
 func (p routeProber) probePasskeys(values []string) {
 	routes := findInSource(p.t, "frontend/web/passkey", routePattern)
+	for _, form := range []string{"", "password=a+guess"} {
+		if res := p.send("POST /passkey/register", "", form); res.Code != http.StatusForbidden || res.Header().Get("Set-Cookie") != "" {
+			p.t.Errorf("a session begins to add a passkey with %q: status %d", form, res.Code)
+		}
+	}
 	for _, beginRoute := range []string{"POST /passkey/ask", "POST /passkey/register"} {
-		challengeCookie, _, ok := strings.Cut(p.send(beginRoute, "", "").Header().Get("Set-Cookie"), ";")
+		challengeCookie, _, ok := strings.Cut(p.send(beginRoute, "", "password="+url.QueryEscape(testPassword)).Header().Get("Set-Cookie"), ";")
 		if !ok {
 			p.t.Fatalf("%s asks nothing", beginRoute)
 		}

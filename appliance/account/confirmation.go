@@ -13,8 +13,8 @@ import (
 const (
 	// ConfirmationLifetime is how long a confirmation with a passkey is valid.
 	ConfirmationLifetime = 5 * time.Minute
-	// minConfirmingPasskeyAge is how old a passkey must be to stand in for the password. A session is
-	// enough to add a passkey, so a stolen session could otherwise confirm anything at once.
+	// minConfirmingPasskeyAge is how old a passkey must be to stand in for the password. At a box of
+	// format level 3, a session is enough to add a passkey.
 	minConfirmingPasskeyAge = 24 * time.Hour
 )
 

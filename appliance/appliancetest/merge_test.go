@@ -80,7 +80,10 @@ func requestMerge(w *appliancetest.Env, applicant, target *appliancetest.Box, in
 	for _, l := range applicant.MergeCoordinator().Status().PendingMerge.Preview.RenamedLogins {
 		targetPage.WantText("the person joining will log in as " + l.NewName)
 	}
-	targetKeeper.PostForm("/invite/circle/answer", "which", string(applicant.ID()), "say", answer)
+	answered := targetKeeper.PostForm("/invite/circle/answer", "which", string(applicant.ID()), "say", answer)
+	if answer == "yes" {
+		answered.WantText("@admit.merge").Submit("@admit.button", "password", appliancetest.PasswordFor(target.KeeperLogin))
+	}
 }
 
 // restartIntoMergedCircle waits until box b logs that it is moving to the merged circle, and then

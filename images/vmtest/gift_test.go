@@ -88,7 +88,7 @@ func startHostCircleOf(t *testing.T, houses int) hostCircleUser {
 // printed code that the friend enters to become the box's keeper.
 func (u *testUser) createGift(house, to string) (settings []byte, code string) {
 	u.t.Helper()
-	page := u.submitForm("/invite/gift", url.Values{"invitee": {to}, "house": {house}, "waived": {"yes"}})
+	page := u.submitForm("/invite/gift", url.Values{"invitee": {to}, "house": {house}, "waived": {"yes"}, "password": {u.password}})
 	at := regexp.MustCompile(`/invite/gift/[^/"]+/`).FindString(page)
 	if at == "" {
 		u.t.Fatalf("no gift is made: %.2000s", visibleText(page))

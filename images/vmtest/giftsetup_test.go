@@ -112,7 +112,7 @@ func (u *testUser) addPeerProcess(h *House) {
 // the printed code that the friend enters to become the new box's keeper.
 func (u *testUser) writeGiftToStick(house, to string) (code string) {
 	u.t.Helper()
-	page := u.submitForm("/invite/gift", url.Values{"invitee": {to}, "house": {house}, "waived": {"yes"}})
+	page := u.submitForm("/invite/gift", url.Values{"invitee": {to}, "house": {house}, "waived": {"yes"}, "password": {u.password}})
 	at := regexp.MustCompile(`/invite/gift/[^/"]+/`).FindString(page)
 	onto := regexp.MustCompile(`<option value="(/dev/[^"]+)"`).FindStringSubmatch(page)
 	if at == "" || onto == nil {

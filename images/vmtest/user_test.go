@@ -103,7 +103,7 @@ func (u *testUser) approveJoin(timeout time.Duration) {
 	which := regexp.MustCompile(`name="which" value="([^"]+)"`)
 	var m []string
 	testkit.WaitUntil(u.t, "a box asks to join", timeout, time.Second, func() bool { m = which.FindStringSubmatch(u.openPage("/invite/box")); return m != nil })
-	u.submitForm("/invite/box/answer", url.Values{"which": {m[1]}, "say": {"yes"}})
+	u.submitForm("/invite/box/answer", url.Values{"which": {m[1]}, "say": {"yes"}, "password": {u.password}})
 }
 
 // callAPI sends a JSON request to the keeper's API with basic authentication, and decodes the

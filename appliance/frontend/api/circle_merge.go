@@ -22,7 +22,7 @@ var (
 	CancelMerge = Op[None, None]{Route: "DELETE /v1/merge", Aliases: []string{"DELETE /v1/marriage"}, Access: Keeper, NeedsCircle: true}
 	// ApproveMergeApplicant accepts a circle that has applied to merge.
 	ApproveMergeApplicant = Op[MergeApplicantRequest, None]{
-		Route: "POST /v1/merge/applicants/{circle}", Aliases: []string{"POST /v1/marriage/suitors/{circle}"}, Access: Keeper,
+		Route: "POST /v1/merge/applicants/{circle}", Aliases: []string{"POST /v1/marriage/suitors/{circle}"}, Access: Keeper, NeedsPassword: true,
 	}
 	// RejectMergeApplicant rejects a circle that has applied to merge.
 	RejectMergeApplicant = Op[MergeApplicantRequest, None]{

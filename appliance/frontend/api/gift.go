@@ -16,7 +16,7 @@ var (
 	CheckGift = Op[CheckGiftRequest, GiftCheck]{Route: "GET /v1/gifts/check", Access: Keeper}
 	// ExtendGift makes the invitation of a gift that has not joined valid for 30 days from now,
 	// even if it has expired.
-	ExtendGift = Op[TicketRequest, None]{Route: "POST /v1/gifts/{ticket}/extend", Access: Keeper}
+	ExtendGift = Op[TicketRequest, None]{Route: "POST /v1/gifts/{ticket}/extend", Access: Keeper, NeedsPassword: true}
 	// ListSDCards lists the disks to which this box could write the image for a friend's box.
 	ListSDCards = Op[None, []SDCardTarget]{Route: "GET /v1/cards", Access: BoxKeeper}
 )

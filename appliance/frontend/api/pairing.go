@@ -23,7 +23,7 @@ var (
 	// RevokeTicket revokes a ticket.
 	RevokeTicket = Op[TicketRequest, None]{Route: "DELETE /v1/invites/{ticket}", Access: Keeper}
 	// ApproveBox admits a box that is waiting to join the circle.
-	ApproveBox = Op[PendingBoxRequest, None]{Route: "POST /v1/waiting/{box}", Access: Keeper}
+	ApproveBox = Op[PendingBoxRequest, None]{Route: "POST /v1/waiting/{box}", Access: Keeper, NeedsPassword: true}
 	// RejectBox rejects a box that is waiting to join the circle.
 	RejectBox = Op[PendingBoxRequest, None]{Route: "DELETE /v1/waiting/{box}", Access: Keeper}
 )

@@ -47,7 +47,10 @@ func (request *Request) canUsePasskey() bool {
 }
 
 // Confirmation describes the page that [Request.RenderConfirmation] renders.
-type Confirmation struct{ Title, Text, Button, CancelURL string }
+type Confirmation struct {
+	Title, Text, Button, CancelURL string
+	IsDownload                     bool // the response is a file, so the browser stays on the page
+}
 
 // RenderConfirmation renders a page that asks for the password or a passkey, and then submits the
 // values of f again. It serves a button that has no room for these fields. Call it after
@@ -64,4 +67,11 @@ func (request *Request) RenderConfirmation(f *Form, c Confirmation) error {
 		Action string
 		Values map[string]string
 	}{c, request.R.URL.Path, values}})
+}
+
+// ConfirmAdmission is [Request.RenderConfirmation] for a form that admits the named box.
+func (request *Request) ConfirmAdmission(f *Form, box, cancelURL string) error {
+	return request.RenderConfirmation(f, Confirmation{
+		Title: request.Translate("admit.title", "box", box), Text: request.Translate("admit.text"), Button: request.Translate("admit.button"), CancelURL: cancelURL,
+	})
 }

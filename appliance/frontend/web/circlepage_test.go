@@ -105,7 +105,7 @@ func TestInviteBox_CreateApproveAndRevoke(t *testing.T) {
 	b.Get(shown).WantHTML("@waiting.head|box=Quentin", "Quay Cottage", "bicycle", "@waiting.yes").WantHTML("@waiting.who|house=Quay Cottage|keeper=dora")
 	b.Get("/").WantHTML("@home.waiting")
 	b.PostForm("/invite/box/answer", "which", string(testBoxKey(8).BoxID()), "say", "yes").WantHTML("@answer.gone")
-	b.PostForm("/invite/box/answer", "which", string(waiting.Box), "say", "yes").WantHTML("@answer.yes|box=Quentin")
+	b.PostForm("/invite/box/answer", "which", string(waiting.Box), "say", "yes", "password", testPassword).WantHTML("@answer.yes|box=Quentin")
 	w.inviter.pending = []pair.PendingJoin{waiting}
 	b.PostForm("/invite/box/answer", "which", string(waiting.Box), "say", "no").WantHTML("@answer.no|box=Quentin")
 	if got := strings.Join(w.inviter.decisions, " "); got != "yes no" {

@@ -107,9 +107,9 @@ func TestGift_ExtendsOnlyUnusedTicket(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.Get("/invite/gift").WantHTML("<h3>Quay</h3>", "This gift has expired")
-	b.PostForm("/invite/gift/extend", "ticket", ticket.ID()).WantHTML("@gift.extended", "@gift.waiting")
+	b.PostForm("/invite/gift/extend", "ticket", ticket.ID(), "password", testPassword).WantHTML("@gift.extended", "@gift.waiting")
 	b.PostForm("/invite/box/revoke", "ticket", ticket.ID())
-	b.PostForm("/invite/gift/extend", "ticket", ticket.ID()).WantNo("Quay", "@gift.extended")
+	b.PostForm("/invite/gift/extend", "ticket", ticket.ID(), "password", testPassword).WantNo("Quay", "@gift.extended")
 }
 
 // fakeGiverLink records the typed addresses.

@@ -193,6 +193,8 @@ func (q *request) handleJoinDecision(f *page.Form) error {
 		key = "answer.no.gift"
 	}
 	switch err := page.Run(q.Request, op, api.PendingBoxRequest{Box: string(box)}); {
+	case q.IsUnconfirmed(err):
+		return q.ConfirmAdmission(f, name, "/invite/box")
 	case errors.Is(err, pair.ErrNoPendingJoin):
 		q.RedirectFlash("/invite/box", q.JoinNoLongerPendingFlash(box))
 	case err != nil:

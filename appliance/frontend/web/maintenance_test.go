@@ -529,7 +529,7 @@ func TestRejoin_CanBeApprovedOrRefused(t *testing.T) {
 		b.Get(path).WantHTML("@returns.head|box=Hilda", `href="/circle/home"`)
 	}
 	b.Get("/circle/home").WantHTML("@returns.care", "@returns.kept|box=Hilda")
-	b.PostForm("/circle/home", "which", string(back.Box), "say", "yes").WantHTML("@returns.yes|box=Hilda")
+	b.PostForm("/circle/home", "which", string(back.Box), "say", "yes", "password", testPassword).WantHTML("@returns.yes|box=Hilda")
 	b.PostForm("/circle/home", "which", string(back.Box), "say", "yes").WantHTML("@answer.gone")
 	w.maintenance.rejoinRequests = []rejoin.Request{back}
 	b.PostForm("/circle/home", "which", string(back.Box), "say", "no").WantHTML("@returns.no|box=Hilda")

@@ -37,6 +37,9 @@ func (s Gifts) Operations() []Operation {
 }
 
 func (s Gifts) create(ctx context.Context, by api.Caller, in api.GiftRequest) (api.GiftResponse, error) {
+	if err := checkAutoApproval(by, in.AutoApprove); err != nil {
+		return api.GiftResponse{}, err
+	}
 	order := circle.GiftOptions{Location: circle.BoxLocation{HouseName: in.HouseName, BoxName: in.BoxName}, RecipientLogin: in.RecipientLogin, RecipientName: in.RecipientName, IsPreApproved: in.AutoApprove, KeeperShare: in.KeeperShare, TimeZone: in.TimeZone}
 	for _, w := range in.WifiNetworks {
 		n, problem := bootconfig.NewWifiNetwork(w.SSID, w.Password, strings.ToUpper(w.Country))

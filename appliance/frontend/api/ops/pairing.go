@@ -103,7 +103,19 @@ func (s Pairing) newJoinProgress(tr *i18n.Translator, p pair.JoinProgress, invit
 // findableTimeout is how long a new invitation waits for the first answer of a public directory.
 const findableTimeout = 10 * time.Second
 
+// checkAutoApproval refuses an invitation that needs no approval to a session that is not confirmed.
+// For any other invitation, the approval needs the password.
+func checkAutoApproval(by api.Caller, autoApprove bool) error {
+	if autoApprove && by.Credential == api.BySession && !by.IsConfirmed {
+		return ErrUnconfirmed
+	}
+	return nil
+}
+
 func (s Pairing) inviteBox(ctx context.Context, by api.Caller, in api.InviteBoxRequest) (api.Ticket, error) {
+	if err := checkAutoApproval(by, in.AutoApprove); err != nil {
+		return api.Ticket{}, err
+	}
 	if in.LifetimeSeconds < 0 || in.LifetimeSeconds > int64(pair.GiftTicketTTL/time.Second) {
 		return api.Ticket{}, i18n.Refusal(api.CodeBadRequest, "invite.box.lifetime")
 	}

@@ -2,7 +2,7 @@
 const errorText = document.getElementById("trouble");
 
 async function post(path, body) {
-  const response = await fetch(path, { method: "POST", body, headers: { "Content-Type": "application/json" } });
+  const response = await fetch(path, { method: "POST", body, headers: typeof body === "string" ? { "Content-Type": "application/json" } : {} });
   if (!response.ok) throw new Error(await response.text());
   return response;
 }
@@ -14,8 +14,8 @@ const fromBase64URL = (text) => Uint8Array.from(atob(text.replace(/-/g, "+").rep
 const toBase64URL = (buffer) => btoa(String.fromCharCode(...new Uint8Array(buffer))).replace(/\+/g, "-").replace(/\//g, "_").replace(/=/g, "");
 const decodeCredentialIDs = (list) => (list || []).map((key) => ({ ...key, id: fromBase64URL(key.id) }));
 
-async function fetchOptions(path) {
-  const { publicKey } = await (await post(path)).json();
+async function fetchOptions(path, form) {
+  const { publicKey } = await (await post(path, form)).json();
   publicKey.challenge = fromBase64URL(publicKey.challenge);
   if (publicKey.user) publicKey.user.id = fromBase64URL(publicKey.user.id);
   if (publicKey.excludeCredentials) publicKey.excludeCredentials = decodeCredentialIDs(publicKey.excludeCredentials);
@@ -76,7 +76,8 @@ for (const button of window.PublicKeyCredential ? document.querySelectorAll("but
 }
 
 onSubmit(document.getElementById("register"), async () => {
-  const credential = await navigator.credentials.create(await fetchOptions("/passkey/register"));
+  const form = new URLSearchParams({ password: document.getElementById("password").value });
+  const credential = await navigator.credentials.create(await fetchOptions("/passkey/register", form));
   const name = document.getElementById("name").value;
   await post("/passkey/registered?name=" + encodeURIComponent(name), encodeCredential(credential));
   location.reload();

@@ -43,10 +43,11 @@ type PasskeyStore interface {
 	Account(login string) (circlestate.Account, error)
 }
 
-// SessionVerifier verifies session tokens and binds them to a host name. [account.Authenticator]
-// implements it.
+// SessionVerifier verifies session tokens and passwords, and binds sessions to a host name.
+// [account.Authenticator] implements it.
 type SessionVerifier interface {
 	VerifySession(token string) (account.Session, error)
+	Login(ctx context.Context, name, password string) (string, account.Session, error)
 	// BindSessionToHost returns a browser session, derived from the session in token, that is valid
 	// only at the given host name.
 	BindSessionToHost(token, host string) (string, account.Session, error)
@@ -204,6 +205,8 @@ func (p *passkeyHandler) writeError(w http.ResponseWriter, r *http.Request, err 
 		code, key = http.StatusForbidden, "passkey.misfit"
 	case errors.Is(err, account.ErrPasskeyTooNew):
 		code, key = http.StatusForbidden, "passkey.too-new"
+	case errors.Is(err, account.ErrWrongCredentials):
+		code, key = http.StatusForbidden, "error.old-password"
 	case errors.Is(err, account.ErrInvalidSession):
 		code, key = http.StatusForbidden, "passkey.logged-out"
 	case errors.Is(err, account.ErrWrongCredentials):
@@ -294,10 +297,15 @@ func (p *passkeyHandler) handleFinishConfirmation(w http.ResponseWriter, r *http
 	w.WriteHeader(http.StatusNoContent)
 }
 
+// handleBeginRegistration needs the password, because the new passkey can stand in for it.
 func (p *passkeyHandler) handleBeginRegistration(w http.ResponseWriter, r *http.Request) {
 	user, ok := p.currentSession(r)
 	if !ok {
 		p.writeError(w, r, account.ErrInvalidSession)
+		return
+	}
+	if err := user.ConfirmPassword(r.Context(), p.SessionVerifier.Login, r.PostFormValue("password")); err != nil {
+		p.writeError(w, r, err)
 		return
 	}
 	party, _ := p.RelyingParty(r)

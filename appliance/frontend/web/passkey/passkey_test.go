@@ -26,6 +26,10 @@ func (noSessionBackend) VerifySession(string) (account.Session, error) {
 	return account.Session{}, account.ErrInvalidSession
 }
 
+func (noSessionBackend) Login(context.Context, string, string) (string, account.Session, error) {
+	return "", account.Session{}, account.ErrWrongCredentials
+}
+
 func (noSessionBackend) BindSessionToHost(string, string) (string, account.Session, error) {
 	return "", account.Session{}, account.ErrInvalidSession
 }

@@ -44,6 +44,7 @@ func TestCircleMerge_RenamesDuplicatesAndKeepsFiles(t *testing.T) {
 		t.Errorf("Anna sees\n%s\nand her friend\n%s", mine, theirs)
 	}
 	anna.tap("Accept merge")
+	anna.confirmAdmission(annaPassword)
 	anna.waitForText("Merge accepted.")
 	friend.waitForText("Welcome to Riverside", "yours is now anna2")
 	friend.checkPage("marry-done")

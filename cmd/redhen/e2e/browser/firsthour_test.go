@@ -145,6 +145,7 @@ func (p *phoneBrowser) pairWithFriend(friend *phoneBrowser, at *testBox) {
 		p.t.Errorf("Anna sees\n%s\nand Ben\n%s", mine, theirs)
 	}
 	p.tap("Yes, they match")
+	p.confirmAdmission(annaPassword)
 	friend.waitForText("Welcome, Ben Carter", "You’ve joined Riverside.")
 	friend.checkPage("joined")
 	friend.tap("Continue")
@@ -331,4 +332,13 @@ func writeDistinctPhotos(t testing.TB, n int) (paths []string) {
 		paths = append(paths, path)
 	}
 	return paths
+}
+
+// confirmAdmission answers the page that asks for the password before a box is admitted.
+func (p *phoneBrowser) confirmAdmission(password string) {
+	p.t.Helper()
+	p.waitForText("so confirm that it’s you")
+	p.checkPage("admit")
+	p.fillFields("password", password)
+	p.tap("Confirm")
 }

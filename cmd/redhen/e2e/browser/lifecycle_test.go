@@ -178,6 +178,7 @@ func (p *phoneBrowser) approveRejoin(at *testBox) {
 	p.waitForText("never been in the wrong hands")
 	p.checkPage("returns-asked")
 	p.tap("Allow to rejoin")
+	p.confirmAdmission(annaPassword)
 	p.waitForText("has rejoined.")
 }
 

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
+	"html/template"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -23,6 +24,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/account/cookie"
 	"redhen/appliance/frontend/web/passkey"
+	"redhen/appliance/i18n"
 	"redhen/cmd/redhen/e2e/chromium"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
@@ -88,9 +90,17 @@ func (m *memoryCircle) startServer(t testing.TB) *httptest.Server {
 		fmt.Fprint(w, "<p id=in>", err)
 	})
 	mux.HandleFunc("/confirmed", func(w http.ResponseWriter, r *http.Request) {
-		if c, err := r.Cookie(cookie.ConfirmationName); err == nil && accounts.UseConfirmation(c.Value, mia.ID) {
+		if c, err := r.Cookie(cookie.ConfirmationName); err == nil && (r.Method == http.MethodGet || r.PostFormValue("passkey") != "") && accounts.UseConfirmation(c.Value, mia.ID) {
 			fmt.Fprint(w, "<p id=confirmed>yes")
 		}
+	})
+	mux.HandleFunc("/form", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "text/html; charset=utf-8")
+		part := template.New("").Funcs(template.FuncMap{"say": i18n.English().Translate, "field": fmt.Sprint})
+		fmt.Fprint(w, `<form method="post" action="/confirmed">`)
+		template.Must(part.ParseFiles("../../../../appliance/frontend/page/templates/confirm.html")).
+			ExecuteTemplate(w, "confirm-passkey", map[string]any{"CanUsePasskey": func() bool { return true }})
+		fmt.Fprint(w, `<p class="act"><button>Send</button></form>`)
 	})
 	mux.HandleFunc("/who", func(w http.ResponseWriter, r *http.Request) {
 		c, _ := r.Cookie("redhen_session") // the test always sends this cookie
@@ -137,7 +147,7 @@ func TestPasskeys_WorkWithoutWebAuthnJSONMethods(t *testing.T) {
 	_, err = chromedp.Call(ctx, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: removeWebAuthnJSONScript})
 	must(err)
 	must(chromedp.Do(ctx, chromedp.Navigate(site.URL+"/mia"), chromedp.WaitVisible("#in"), chromedp.Navigate(site.URL+"/passkey"),
-		chromedp.SendKeys("#name", "Mia's old phone"), chromedp.Click("#register button"), chromedp.WaitVisible("li form")))
+		chromedp.SendKeys("#name", "Mia's old phone"), chromedp.SendKeys("#password", "three brown hens"), chromedp.Click("#register button"), chromedp.WaitVisible("li form")))
 	if old, err := chromedp.Run(ctx, chromedp.Evaluate[bool]("!PublicKeyCredential.prototype.toJSON")); err != nil || !old {
 		t.Fatalf("the browser is no older one: %v", err)
 	}
@@ -149,4 +159,5 @@ func TestPasskeys_WorkWithoutWebAuthnJSONMethods(t *testing.T) {
 		t.Errorf("logged in as %q, %v", who, err)
 	}
 	must(chromedp.Do(ctx, chromedp.Navigate(site.URL+"/passkey?confirm&to=/confirmed"), chromedp.Click("#login button"), chromedp.WaitVisible("#confirmed")))
+	must(chromedp.Do(ctx, chromedp.Navigate(site.URL+"/form"), chromedp.Click("button[data-passkey]"), chromedp.WaitVisible("#confirmed")))
 }

@@ -156,6 +156,7 @@ func (p *phone) createGift() (settings string, paper []byte) {
 	p.open(millURL + "/invite/gift")
 	p.fill("invitee", "Clara Weiß", "house", "Hill Farm")
 	p.tap("Let the box join without my approval")
+	p.fill("password", annaPassword)
 	p.tap("Continue")
 	p.waitForText("Download settings")
 	file, err := p.download(p.linkTarget("Download settings"))

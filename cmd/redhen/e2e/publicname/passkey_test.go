@@ -84,7 +84,8 @@ func (te *testEnv) checkPasskeyLoginFailover() (served houseConfig) {
 	}
 	b.runSteps("log in by password", chromedp.SendKeys("#f-login", "mia"), chromedp.SendKeys("#f-password", password),
 		chromedp.Click("main .act button"), chromedp.WaitVisible(`a[href="/more"]`))
-	b.runSteps("make a passkey", chromedp.Navigate(site+"/passkey"), chromedp.SendKeys("#name", "Mia's phone"), chromedp.Click("#register button"), chromedp.WaitVisible("li form"))
+	b.runSteps("make a passkey", chromedp.Navigate(site+"/passkey"), chromedp.SendKeys("#name", "Mia's phone"), chromedp.SendKeys("#password", password),
+		chromedp.Click("#register button"), chromedp.WaitVisible("li form"))
 	if !strings.Contains(b.pageText(), "Mia's phone") {
 		te.t.Fatalf("no passkey: %s", b.pageText())
 	}

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"path"
 	"strconv"
 	"time"
 
@@ -52,13 +53,14 @@ type Pages struct {
 // Routes returns the handlers and templates of the pages.
 func (p *Pages) Routes() page.Routes {
 	return page.Routes{Templates: Templates, Keeper: map[string]page.Handler{
-		"GET /invite/gift":                  p.handleGiftForm,
-		"POST /invite/gift":                 page.WithForm(p.handleCreateGift),
-		"POST /invite/gift/extend":          page.WithForm(handleExtendGift),
-		"GET /invite/gift/{id}":             p.handleGiftDownloadPage,
-		"GET /invite/gift/{id}/redhen.toml": p.handleSettingsFile,
-		"GET /invite/gift/{id}/card":        p.handleGiftCard,
-		"POST /invite/gift/{id}/imager":     p.handleImagerManifest,
+		"GET /invite/gift":                   p.handleGiftForm,
+		"POST /invite/gift":                  page.WithForm(p.handleCreateGift),
+		"POST /invite/gift/extend":           page.WithForm(handleExtendGift),
+		"GET /invite/gift/{id}":              p.handleGiftDownloadPage,
+		"GET /invite/gift/{id}/redhen.toml":  page.WithForm(handleSettingsFile),
+		"POST /invite/gift/{id}/redhen.toml": page.WithForm(handleSettingsFile),
+		"GET /invite/gift/{id}/card":         p.handleGiftCard,
+		"POST /invite/gift/{id}/imager":      p.handleImagerManifest,
 	}, BoxKeeper: map[string]page.Handler{
 		"POST /invite/gift/{id}/bake": page.WithForm(p.handleStartFlash),
 		"GET /live/bake":              p.handleLiveSDFlashProgress,
@@ -111,6 +113,8 @@ func (p *Pages) renderGiftForm(q *page.Request, f *page.Form) error {
 // handleExtendGift gives a gift that has not joined another 30 days.
 func handleExtendGift(q *page.Request, f *page.Form) error {
 	switch err := page.Run(q, api.ExtendGift, api.TicketRequest{Ticket: f.Get("ticket")}); {
+	case q.IsUnconfirmed(err):
+		return q.RenderConfirmation(f, page.Confirmation{Title: q.Translate("gift.extend"), Text: q.Translate("admit.text"), Button: q.Translate("admit.button"), CancelURL: "/invite/gift"})
 	case errors.Is(err, pair.ErrNoOpenTicket): // the gift has joined or was cancelled, as the list shows
 		q.Redirect("/invite/gift")
 	case err != nil:
@@ -127,6 +131,7 @@ type giftPackage struct {
 	api.GiftResponse
 	HouseName, Recipient, ExpiryDate string
 	PreApproved                      bool
+	CreatedAt                        time.Time // by the monotonic clock
 }
 
 // handleCreateGift creates the settings of a box that is preconfigured for a friend, and redirects
@@ -147,6 +152,11 @@ func (p *Pages) handleCreateGift(q *page.Request, f *page.Form) (err error) {
 	if f.Get("wifi") != "" {
 		in.WifiNetworks = []api.WifiNetwork{{SSID: f.Get("wifi"), Password: f.Get("wifi-password"), Country: f.Get("country")}}
 	}
+	if in.AutoApprove {
+		if err := q.Confirm(); err != nil {
+			return q.RenderFormError(f, err, rerender, "password")
+		}
+	}
 	prepared, err := page.Do(q, api.CreateGift, in)
 	switch {
 	case errors.Is(err, roster.ErrInvalidName), errors.Is(err, roster.ErrNameTaken):
@@ -158,7 +168,7 @@ func (p *Pages) handleCreateGift(q *page.Request, f *page.Form) (err error) {
 	case err != nil:
 		return q.RenderFormError(f, err, rerender, "wifi")
 	}
-	gift := giftPackage{prepared, in.HouseName, in.RecipientName, q.Translator.FormatDate(prepared.Expires), in.AutoApprove}
+	gift := giftPackage{prepared, in.HouseName, in.RecipientName, q.Translator.FormatDate(prepared.Expires), in.AutoApprove, q.MonotonicNow()}
 	q.Redirect("/invite/gift/" + q.FlashStore.Put(q.UserSession.Account, gift, giftDownloadTTL))
 	return nil
 }
@@ -217,11 +227,16 @@ func (p *Pages) buildGiftDownloadPage(q *page.Request, b giftDownloadBody) page.
 	return page.Page{Title: q.Translate("present.title", "house", b.HouseName), ActiveTab: "more", Body: b, AutoUpdates: b.FlashProgress.Running}
 }
 
-// handleSettingsFile sends the settings file for the SD card of the new box.
-func (p *Pages) handleSettingsFile(q *page.Request) error {
+// handleSettingsFile sends the settings file for the SD card of the new box. The file of a
+// pre-approved gift admits a box, so a page that was left open asks for the password again.
+func handleSettingsFile(q *page.Request, f *page.Form) error {
 	g, ok := loadGift(q)
 	if !ok {
 		return nil
+	}
+	if g.PreApproved && q.MonotonicNow().Sub(g.CreatedAt) > account.ConfirmationLifetime && q.Confirm() != nil {
+		title := q.Translate("present.file.button")
+		return q.RenderConfirmation(f, page.Confirmation{Title: title, Text: q.Translate("admit.gift"), Button: title, CancelURL: path.Dir(q.R.URL.Path), IsDownload: true})
 	}
 	sendAttachment(q, "redhen.toml", []byte(g.SettingsTOML))
 	return nil

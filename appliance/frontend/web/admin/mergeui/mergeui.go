@@ -109,6 +109,8 @@ func handleDecideApplicant(q *page.Request, f *page.Form) error {
 		op = api.ApproveMergeApplicant
 	}
 	switch err := page.Run(q, op, api.MergeApplicantRequest{Circle: string(box)}); {
+	case q.IsUnconfirmed(err):
+		return q.RenderConfirmation(f, page.Confirmation{Title: q.Translate("marry.suitor.yes"), Text: q.Translate("admit.merge"), Button: q.Translate("admit.button"), CancelURL: "/invite/box"})
 	case errors.Is(err, pair.ErrNoPendingJoin):
 		q.RedirectFlash("/invite/box", q.JoinNoLongerPendingFlash(box))
 	case err != nil:

@@ -117,6 +117,9 @@ func (p *Pages) handleDecideRejoin(q *page.Request, f *page.Form) error {
 		op, key = api.ApproveBox, "returns.yes"
 	}
 	err := page.Run(q, op, api.PendingBoxRequest{Box: string(box)})
+	if q.IsUnconfirmed(err) {
+		return q.ConfirmAdmission(f, name, "/circle/home")
+	}
 	if err == nil {
 		q.RedirectFlash("/circle", page.Flash{Text: q.Translate(key, "box", name)})
 	}
