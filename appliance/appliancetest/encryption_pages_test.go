@@ -2,6 +2,7 @@ package appliancetest_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/netip"
 	"os"
@@ -15,6 +16,7 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
 	"redhen/appliance/system/disklock"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/statedir"
@@ -82,12 +84,23 @@ func (v encryptionPagesEnv) turnOn() (code string) {
 func (v encryptionPagesEnv) checkOnlyKeepersWithPasswordsAct() {
 	robin, anna := v.mill.LoggedInBrowser("robin"), v.mill.LoggedInBrowser("anna")
 	for _, action := range []string{"/on", "/off", "/code", "/new-code", "/mode"} {
-		robin.PostWithPassword(encryptionPath+action, "robin", "mode", "never").WantText("Only keepers")
+		refusal := "Only keepers"
+		if action == "/mode" {
+			refusal = "@box.not-yours"
+		}
+		robin.PostWithPassword(encryptionPath+action, "robin", "mode", "never").WantText(refusal)
 		anna.PostWithPassword(encryptionPath+action, "robin", "mode", "never").WantText("Wrong password")
 	}
 	v.mill.LoggedInBrowser("ben").PostWithPassword(encryptionPath+"/mode", "ben", "mode", "never")
 	if s := v.mill.DiskLock().Status(); !s.Enabled || s.HasUnconfirmedCode || v.mill.HasClearKey() {
 		v.t.Fatalf("a refused request had an effect: %+v", s)
+	}
+	for login, isKeeper := range map[string]bool{"robin": false, "ben": true} {
+		by := api.Caller{Account: mustAccountID(v.t, v.mill, login), Credential: api.ByPassword, Translator: i18n.English()}
+		s, err := api.GetLockStatus.Do(v.t.Context(), v.mill.Operations(), by, api.None{})
+		if err != nil || len(s.Boxes) != 2 || (len(s.UnlockedBy) > 0) != isKeeper || strings.Contains(fmt.Sprint(s), "lock wipe") != isKeeper {
+			v.t.Errorf("%s reads %+v, %v", login, s, err)
+		}
 	}
 	time.Sleep(2 * time.Second) // the wrong passwords delay the next login by one second
 }
