@@ -65,6 +65,7 @@ func TestEncryption_KeySlotsFollowKeepers(t *testing.T) {
 		must(s.t, err)
 		_, err = s.oak.HandoverManager().Sign(ctx, id("zoe"), offers.PendingTransfers[0].ID, appliancetest.PasswordFor("zoe"))
 		must(s.t, err)
+		wantNewKeepers(s.t, s.oak, "bert", time.Time{}, "zoe at Oak Lane")
 		for _, b := range s.Boxes() {
 			s.mustAccept(b, 2, true, "zoe", "bert")
 			s.mustAccept(b, 2, false, "ada")

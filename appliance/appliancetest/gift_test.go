@@ -36,6 +36,7 @@ func prepareGift(t *testing.T, giver *appliancetest.Box, preapproved bool) circl
 func TestGift_JoinsWhenPluggedIn(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		c.oak.MustWrite("zoe", "/hello.txt", []byte("hello"))
+		start := time.Now()
 		p := prepareGift(t, c.mill, false) // the giver is behind a router too
 		gift := c.StartBoxFromSDCard(p.FirstBootSettings, c.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
 		c.WaitUntil("the gift waits for the giver's yes", 2*time.Minute, func() bool {
@@ -71,7 +72,9 @@ func TestGift_JoinsWhenPluggedIn(t *testing.T) {
 			!slices.ContainsFunc(gift.BoxInfo().PeerAddresses, func(a netip.AddrPort) bool { return a.Addr() == list[0].HomeAddr }) {
 			t.Errorf("the giver's list is %+v, and the gift is at %v", list, gift.BoxInfo().PeerAddresses)
 		}
+		wantNewKeepers(t, c.oak, "zoe", start)
 		acceptGift(t, c.Env, gift, p)
+		wantNewKeepers(t, c.oak, "zoe", start, "gil at Gift House")
 	})
 }
 

@@ -50,6 +50,7 @@ func TestInherit_CardPasswordLetsAnHeirTakeOver(t *testing.T) {
 				if got := mill.NewBrowser().PostForm("/inherit", "lost", "yes", "login", "robin", "password", appliancetest.PasswordFor("robin")); got.FinalPath != "/forgot" {
 					t.Fatalf("without a request on the card: %v", got)
 				}
+				start := time.Now()
 				mill.Stop()
 				mill.WriteSDCardFile("redhen-reset.txt", []byte("password: "+cardPassword+"\r\n"))
 				mill.Start()
@@ -78,6 +79,9 @@ func TestInherit_CardPasswordLetsAnHeirTakeOver(t *testing.T) {
 					t.Errorf("the old password of anna: %v", err)
 				}
 				mill.MustHaveFile("robin", "/before.txt", []byte("before"))
+				if heir == "robin" {
+					wantNewKeepers(t, mill, "anna", start, "robin at Mill Lane")
+				}
 				env.StartBox("elm", "Elm Lane", env.Net.AddMachine()).Join(mill, "cleo")
 			})
 		})

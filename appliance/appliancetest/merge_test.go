@@ -16,7 +16,9 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/circle"
 	"redhen/appliance/circle/circlemerge"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page/pagetest"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/pair"
@@ -79,6 +81,12 @@ func requestMerge(w *appliancetest.Env, applicant, target *appliancetest.Box, in
 	}
 	for _, l := range applicant.MergeCoordinator().Status().PendingMerge.Preview.RenamedLogins {
 		targetPage.WantText("the person joining will log in as " + l.NewName)
+	}
+	if robin, err := target.Circle().Account("robin"); err == nil {
+		member := api.Caller{Account: robin.ID, Credential: api.ByPassword, Translator: i18n.English()}
+		if seen, err := api.GetMergeStatus.Do(w.T.Context(), target.Operations(), member, api.None{}); err != nil || len(seen.Applicants) > 0 {
+			w.T.Errorf("a member sees %+v, %v", seen, err)
+		}
 	}
 	answered := targetKeeper.PostForm("/invite/circle/answer", "which", string(applicant.ID()), "say", answer)
 	if answer == "yes" {
@@ -153,6 +161,9 @@ func TestMerge_ResolvesNameConflictsAndKeepsData(t *testing.T) {
 		mill.MustHaveFile("bert", "/ducks.jpg", photo)
 		w.WaitForReplication(2, 3*time.Minute)
 		mill.MustHaveFile("ada", "/hens.jpg", randomBytes(2, 300_000))
+		wantNewKeepers(t, oak, "robin", time.Time{}, "bert at Home 2")
+		wantNewKeepers(t, oak, "robin2", time.Time{}, "ada at Home")
+		wantNewKeepers(t, oak, "bert", time.Time{}, "ada at Home")
 		mill.LoggedInBrowser("dora").Get("/").WantText("Someone else also had the username dora", "log out and log in as dora2")
 		if _, err := oak.Authenticator().ChangePassword(t.Context(), mustAccountID(t, oak, "robin"), theirRobin.Password, "taken from a namesake"); !errors.Is(err, account.ErrWrongCredentials) {
 			t.Errorf("one Robin's password counts for the other: %v", err)

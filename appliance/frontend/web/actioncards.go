@@ -74,6 +74,7 @@ func (q *request) ownCards(group page.CardGroup, r status.Report) (list []page.A
 		if card, ok := q.lostBoxCard(r); ok {
 			list = append(list, card)
 		}
+		list = append(list, q.newKeeperCards()...)
 	}
 	return list
 }

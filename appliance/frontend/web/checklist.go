@@ -90,14 +90,16 @@ func (q *request) loadSetupProgress(content homeContent, files recent.Files) set
 	return p
 }
 
-// recordChecklistAnswer sets a property of the user's root folder.
-func (q *request) recordChecklistAnswer(prop string) error {
+// recordChecklistAnswer records an answer in a property of the user's root folder.
+func (q *request) recordChecklistAnswer(prop string) error { return q.setRootFolderProp(prop, "1") }
+
+func (q *request) setRootFolderProp(prop, value string) error {
 	ctx, cancel := context.WithTimeout(q.R.Context(), 3*time.Second)
 	defer cancel()
 	defer q.recentFiles.InvalidateUser(q.UserSession.Account)
 	fs, err := q.cfg.SpaceOpener.Space(ctx, q.UserSession.Account, q.UserSession.LoginName)
 	if err == nil {
-		_, err = fs.SetProps(ctx, "/", map[string][]byte{prop: []byte("1")}, space.WriteOptions{})
+		_, err = fs.SetProps(ctx, "/", map[string][]byte{prop: []byte(value)}, space.WriteOptions{})
 	}
 	return err
 }

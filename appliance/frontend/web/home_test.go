@@ -56,6 +56,7 @@ func TestHome_CombinesSevereFaultsInOneCard(t *testing.T) {
 		list[0].Shards[0].FailureReason, list[0].Shards[1].FailureReason = "stopped", raftnode.ErrLogLost.Error()
 		return list
 	}
+	b.dismissNewKeepers()
 	notices := w.noticesFor("ada", i18n.English())
 	res := b.Get("/")
 	if len(notices) < 2 || strings.Count(res.Body, `class="note call"`) != 1 {
@@ -81,6 +82,8 @@ func (te *testEnv) noticesFor(login string, in *i18n.Translator) []status.Notifi
 func TestNotices_HaveUniqueStableKeys(t *testing.T) {
 	w, ada := newThreeHouseEnv(t)
 	w.offlineBoxes[testBoxKey(3).BoxID()] = true
+	ada.dismissNewKeepers()
+	w.newLoggedInBrowser("ben").dismissNewKeepers()
 	ada.PostForm("/circle/gone", "box", "Hilda", "fate", "stolen", "confirm", "Hill Farm", "password", testPassword)
 	keys := func(login string, in *i18n.Translator) (list []string) {
 		for _, n := range w.noticesFor(login, in) {

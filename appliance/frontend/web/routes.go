@@ -84,6 +84,7 @@ func (s *Server) registerRoutes() {
 	s.routeAuthenticated("GET /more", (*request).handleMorePage)
 	s.routeAuthenticated("GET /licenses", (*request).handleLicensesPage)
 	s.routeAuthenticated("GET /licenses.txt", (*request).handleLicensesText)
+	s.routeAuthenticated("POST /me/keepers", (*request).handleDismissNewKeepers)
 	s.routeAuthenticated("POST /me/checklist", (*request).handleDismissChecklist)
 	s.routeAuthenticated("GET /me", (*request).handleAccountPage)
 	s.routeAuthenticated("GET /me/card", (*request).handleEmergencyCardPage)

@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"time"
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
@@ -100,6 +101,7 @@ type SessionService interface {
 type StatusReporter interface {
 	Report(ctx context.Context) (status.Report, error)
 	EventLogFor(reader ident.AccountID, in *i18n.Translator, limit int) ([]eventlog.Line, error)
+	NewKeepers(reader ident.AccountID, after time.Time) ([]monitor.NewKeeper, error)
 	RecentConflicts(owner ident.AccountID, in *i18n.Translator) ([]eventlog.Line, error)
 	EarlyPurgeEvents(whose ident.AccountID, in *i18n.Translator, limit int) ([]eventlog.Line, error)
 }

@@ -1,0 +1,84 @@
+package monitor
+
+import (
+	"slices"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/provision/roster"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// NewKeeper is a person who has become able to read a user's files.
+type NewKeeper struct {
+	Account ident.AccountID
+	House   string
+	Since   time.Time
+}
+
+// NewKeepers returns the other people who have become keepers after the given time, while reader
+// had an account. A keeper who adds or replaces a box is not new.
+func (m *Monitor) NewKeepers(reader ident.AccountID, after time.Time) (list []NewKeeper, err error) {
+	err = m.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error {
+		user, _ := v.Account(reader)
+		members, changedAt := v.Roster(), keeperChanges(v, user, max(after.UnixMilli(), user.CreatedAt))
+		skip := map[ident.AccountID]bool{reader: true}
+		for _, b := range members.AllBoxes() {
+			if changedAt[b.ID] == 0 && b.Status != roster.StatusRetired && b.Status != roster.StatusSplitOff {
+				skip[b.KeeperID] = true
+			}
+		}
+		for _, b := range members.ActiveBoxes() {
+			if house, _ := members.House(b.House); !skip[b.KeeperID] && !b.IsUnclaimedGift {
+				list, skip[b.KeeperID] = append(list, NewKeeper{b.KeeperID, house.Name, time.UnixMilli(changedAt[b.ID])}), true
+			}
+		}
+		return nil
+	})
+	slices.SortStableFunc(list, func(a, b NewKeeper) int { return a.Since.Compare(b.Since) })
+	return list, err
+}
+
+// keeperChanges returns when each active box last joined the user's circle or got another keeper,
+// for the boxes that did so after the given time. Times are in Unix milliseconds.
+func keeperChanges(v circlestate.View, user circlestate.Account, after int64) map[ident.BoxID]int64 {
+	changedAt, boxes := map[ident.BoxID]int64{}, v.Roster().ActiveBoxes()
+	for _, e := range v.Events(circlestate.MaxEvents) {
+		if e.Time <= after || !slices.Contains([]string{"box-admitted", "box-kept", "box-handed-on", "box-inherited"}, e.Type) {
+			continue
+		}
+		for _, b := range boxes {
+			if b.Name == e.Attrs["box"] || slices.Contains(b.FormerNames, e.Attrs["box"]) {
+				changedAt[b.ID] = max(changedAt[b.ID], e.Time)
+			}
+		}
+	}
+	for _, merge := range v.CompletedMerges() {
+		if merge.MergedAt <= after || !slices.Contains(merge.JoinedBoxes, homeBox(v, user)) {
+			continue
+		}
+		for _, b := range boxes { // the user came with the merge, so the boxes that were here are new
+			if !slices.Contains(merge.JoinedBoxes, b.ID) {
+				changedAt[b.ID] = max(changedAt[b.ID], merge.MergedAt)
+			} else if changedAt[b.ID] <= merge.MergedAt {
+				delete(changedAt, b.ID)
+			}
+		}
+	}
+	return changedAt
+}
+
+// homeBox returns a box of the user, or else of the keeper who invited the user. It stands for the
+// user's circle before a merge, which no record names. It is empty if there is no such box.
+func homeBox(v circlestate.View, user circlestate.Account) ident.BoxID {
+	boxes := slices.Concat(v.Roster().ActiveBoxes(), v.Roster().AllBoxes())
+	for range circlestate.MaxAccounts { // a merge after a split could make the invitations circular
+		if i := slices.IndexFunc(boxes, func(b roster.Box) bool { return b.KeeperID == user.ID }); i >= 0 {
+			return boxes[i].ID
+		}
+		if user, _ = v.Account(user.InvitedBy); user.ID == "" {
+			break
+		}
+	}
+	return ""
+}
