@@ -134,7 +134,7 @@ func (m *machine) serveWithHeaderLimit(ctx context.Context, l net.Listener, h ht
 	requestCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel() // cancels requests that outlast shutdownGracePeriod
 	srv := &http.Server{
-		Handler:           drain.Handler(m.memoryBudget.Handler(h)),
+		Handler:           drain.Handler(m.memoryBudget.Handler(account.DetectProxy(h))),
 		ReadHeaderTimeout: readHeaderTimeout,
 		IdleTimeout:       httpIdleTimeout,
 		MaxHeaderBytes:    headerLimit,
@@ -161,16 +161,17 @@ func (m *machine) serveWithHeaderLimit(ctx context.Context, l net.Listener, h ht
 	return nil
 }
 
-// contextWithRemoteAddr records in the context where a connection comes from, for throttling password
-// guesses.
+// contextWithRemoteAddr records in the context where a connection comes from, for checking
+// passwords.
 func contextWithRemoteAddr(ctx context.Context, c net.Conn) context.Context {
 	if ingress.IsForwarded(c) {
 		ctx = account.WithForwarded(ctx)
 	}
-	if from, err := netip.ParseAddrPort(c.RemoteAddr().String()); err == nil {
-		return account.WithSourceAddr(ctx, from.Addr().Unmap())
+	if _, isSocket := c.LocalAddr().(*net.UnixAddr); isSocket {
+		return ctx
 	}
-	return ctx
+	from, _ := netip.ParseAddrPort(c.RemoteAddr().String()) // an unknown address is not at home
+	return account.WithSourceAddr(ctx, from.Addr().Unmap())
 }
 
 // withCaptivePortal puts the captive portal of the setup hotspot in front of next, if the box manages

@@ -154,6 +154,7 @@ var mutants = []mutant{
 	{name: "do not revoke credentials when a box is stolen", failingTest: "TestStolen_RevokesAndQueuesCredentials", testPackage: "../appliance/appliancetest", mutation: skipStatement},
 	{name: "accept HTTP Digest hashes that a stolen box knows", failingTest: "TestStolen_RevokesAndQueuesCredentials", testPackage: "../appliance/appliancetest", mutation: skipStatement},
 	{name: "let an app password administer the box", failingTest: "TestAccess_TableCoversAllRoutes", testPackage: "../appliance/appliancetest", mutation: skipStatement},
+	{name: "accept a password from the internet that works only at home", failingTest: "TestOnlyAtHome_RefusesThePasswordLikeAWrongOne", testPackage: "../appliance/account", mutation: skipStatement},
 	{name: "serve plain HTTP to the internet", failingTest: "TestAccess_PlainHTTPFromTheInternetIsRefused", testPackage: "../appliance/appliancetest", mutation: skipStatement},
 	{name: "serve requests before the replica has caught up", failingTest: "TestDAV_WaitsForTheBoxToCatchUp", testPackage: "../appliance/appliancetest", mutation: forceCondition},
 	{name: "keep the data fingerprint when history is lost", failingTest: "TestFingerprint_ChangesWhenHistoryMayBeLost", testPackage: "../appliance/appliancetest", mutation: forceCondition},

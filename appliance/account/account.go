@@ -207,7 +207,8 @@ func (a *Authenticator) CheckPassword(ctx context.Context, name, password string
 // checkAccountPassword finds the one account that name refers to and checks its main password, as
 // opposed to an app password. Each new guess counts against the rate limit before it is hashed. The
 // result is cached, so repeating the same guess, right or wrong, is neither counted nor hashed
-// again.
+// again. Every use of an account password passes through here, so this is also where a password that
+// works only at home is refused.
 func (a *Authenticator) checkAccountPassword(ctx context.Context, name, password string) (circlestate.Account, error) {
 	if len(password) > maxPasswordBytes || len(name) > maxPasswordBytes {
 		return circlestate.Account{}, ErrWrongCredentials
@@ -221,7 +222,12 @@ func (a *Authenticator) checkAccountPassword(ctx context.Context, name, password
 		return circlestate.Account{}, err
 	}
 	attempt := a.newThrottleAttempt(ctx, name, user)
-	key := a.guessCacheKey(fmt.Sprint(attempt), user, password)
+	isRefused := a.refusesPassword(ctx, user)
+	if isRefused {
+		// mutant: accept a password from the internet that works only at home
+		user.PasswordRecord = nil // no password matches, but the check takes as long
+	}
+	key := a.guessCacheKey(fmt.Sprint(attempt, isRefused), user, password)
 	// Invariant: a throttled caller learns nothing from the guess cache. Otherwise the caller could
 	// test unlimited guesses against the cache.
 	correct, cached, wait := false, false, a.throttler.RequiredDelay(attempt)

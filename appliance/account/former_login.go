@@ -57,15 +57,19 @@ func (a *Authenticator) authenticate(ctx context.Context, name, password string,
 	}
 	candidates := a.accountsForAmbiguousLogin(name)
 	if len(candidates) == 0 {
-		return a.checkAccountPassword(ctx, name, password)
+		user, err := a.checkAccountPassword(ctx, name, password)
+		return user, a.explainRefusal(ctx, name, err)
 	}
 	ownsName := func(p circlestate.Account) bool { return p.LoginName == NormalizeLoginName(stripDomain(name)) }
 	if i := slices.IndexFunc(candidates, ownsName); i > 0 && precedence == preferCurrentLoginNameOwner {
 		candidates = slices.Concat(candidates[i:i+1], candidates[:i], candidates[i+1:])
 	}
 	lastErr := ErrWrongCredentials
-	for _, p := range candidates {
+	for i, p := range candidates {
 		user, err := a.checkAccountPassword(ctx, p.LoginName, password)
+		if err == nil && a.hasRefusedPassword(ctx, candidates[:i], password) {
+			break // the name must not open another account than it does at home
+		}
 		if err == nil {
 			return user, nil
 		}
@@ -73,14 +77,14 @@ func (a *Authenticator) authenticate(ctx context.Context, name, password string,
 			lastErr = err
 		}
 	}
-	return circlestate.Account{}, lastErr
+	return circlestate.Account{}, a.explainRefusal(ctx, name, lastErr)
 }
 
 // ConfirmPassword uses a login function such as [Authenticator.Login] to check that password
 // belongs to the session's user. It rejects the password of another user who shares the login name
 // after a circle merge.
 func (s Session) ConfirmPassword(ctx context.Context, login func(ctx context.Context, name, password string) (string, Session, error), password string) error {
-	_, opened, err := login(ctx, s.LoginName, password)
+	_, opened, err := login(WithSession(ctx, s.Account), s.LoginName, password)
 	if err == nil && opened.Account != s.Account {
 		return ErrWrongCredentials
 	}

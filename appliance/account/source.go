@@ -18,11 +18,15 @@ const (
 
 type requestSourceKey struct{}
 
-// requestSource describes where a request comes from, for throttling password guesses.
+// requestSource describes where a request comes from, which decides how its password guesses are
+// throttled and whether it is at home.
 type requestSource struct {
-	addr          netip.Addr
-	forwarded     bool
-	browserTokens []string
+	addr           netip.Addr
+	onNetwork      bool // set with addr, even if that is unknown
+	forwarded      bool
+	proxied        bool
+	sessionAccount ident.AccountID
+	browserTokens  []string
 }
 
 func sourceFromContext(ctx context.Context) requestSource {
@@ -30,11 +34,11 @@ func sourceFromContext(ctx context.Context) requestSource {
 	return s
 }
 
-// WithSourceAddr records in the context the address from which a request comes. A request without
-// an address counts as coming from a client on this machine.
+// WithSourceAddr records in the context the address from which a request comes, which is invalid
+// if it is unknown. A request for which it is not called comes from a client on this machine.
 func WithSourceAddr(ctx context.Context, addr netip.Addr) context.Context {
 	s := sourceFromContext(ctx)
-	s.addr = addr
+	s.addr, s.onNetwork = addr, true
 	return context.WithValue(ctx, requestSourceKey{}, s)
 }
 

@@ -16,7 +16,7 @@ func (a *app) accountCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "account", Short: "Manage accounts and their app passwords"}
 	device := &cobra.Command{Use: "app-password", Aliases: []string{"device"}, Short: "Manage app passwords, each of which is for one program or device"}
 	device.AddCommand(a.appPasswordAddCommand(), a.appPasswordListCommand(), a.appPasswordRemoveCommand())
-	cmd.AddCommand(a.accountAddCommand(), a.accountListCommand(), a.accountPasswordCommand(), a.accountRemoveCommand(), device)
+	cmd.AddCommand(a.accountAddCommand(), a.accountListCommand(), a.accountPasswordCommand(), a.passwordOnlyAtHomeCommand(), a.accountRemoveCommand(), device)
 	return cmd
 }
 

@@ -24,7 +24,7 @@ import (
 var remoteCommandLines = []string{
 	"status", "houses", "log", "doctor", "syslog", "wait", "scrub", "unsent", "dismiss mia", "restored", "selftest",
 	"invite --pending", "invite box", "invite account Mia", "gift --check", "cards",
-	"account list", "account password anna", "account remove mia",
+	"account list", "account password anna", "account password-only-at-home anna off", "account remove mia",
 	"account app-password add anna phone", "account app-password list anna", "account app-password remove anna 1",
 	"keeper list", "rename --box hen", "quota", "traffic", "address", "merge --agree",
 	"domain", "domain test", "domain set hens.example.org", "domain relay LINK", "domain leave x", "domain end x",

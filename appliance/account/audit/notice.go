@@ -21,6 +21,7 @@ const (
 	RunnerToken   Kind = "runner-token"  // the service
 	ClientSecret  Kind = "client-secret" // the service
 	AccessChanged Kind = "access"        // the bucket, site or service
+	OnlyAtHome    Kind = "only-at-home"  // "Password only at home" was turned on or off
 	PasswordReset Kind = "reset"         // the keeper who issued the reset link, if any
 )
 

@@ -190,12 +190,25 @@ func (g *Throttler) stateFor(t Attempt) *secretState {
 	return g.secretStates[t.SecretName]
 }
 
-// classifyCaller determines whether an attempt comes from the home network and whether its caller
-// is known. g.mu must be held.
-func (g *Throttler) classifyCaller(t Attempt) attemptWithClientInfo {
+// Interfaces returns the network interfaces of this machine as they were at most a minute ago.
+func (g *Throttler) Interfaces() lan.Interfaces {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.refreshInterfaces()
+	return g.netInterfaces
+}
+
+// refreshInterfaces reads the network interfaces again if that is due. g.mu must be held.
+func (g *Throttler) refreshInterfaces() {
 	if now := g.cfg.Now(); now.Sub(g.interfacesReadAt).Abs() > time.Minute {
 		g.netInterfaces, g.interfacesReadAt = lan.CurrentInterfaces(), now
 	}
+}
+
+// classifyCaller determines whether an attempt comes from the home network and whether its caller
+// is known. g.mu must be held.
+func (g *Throttler) classifyCaller(t Attempt) attemptWithClientInfo {
+	g.refreshInterfaces()
 	local := !t.ClientAddr.IsValid() && !t.Forwarded
 	return attemptWithClientInfo{
 		Attempt:                t,

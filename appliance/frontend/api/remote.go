@@ -88,6 +88,10 @@ func (t *remoteTransport) refusal(resp *http.Response, login string) *Error {
 	switch to, _ := resp.Location(); {
 	case e.Status == http.StatusUnauthorized:
 		e.Message = fmt.Sprintf("%s did not accept the password of %s. Nothing was changed. Check the login name and the password. A new box must first be set up at %s/.", host, login, &t.origin)
+		// A second line explains that the password may work only at home; see dav.WriteAuthError.
+		if _, hint, _ := strings.Cut(strings.TrimSpace(string(text)), "\n"); hint != "" && strings.HasPrefix(resp.Header.Get("Content-Type"), "text/plain") {
+			e.Message = fmt.Sprintf("%s did not accept the password of %s. Nothing was changed. %s", host, login, hint)
+		}
 	case e.Status == http.StatusTooManyRequests:
 		e.Message = fmt.Sprintf("%s did not check the password, because there were too many login attempts. Try again in %s seconds.", host, cmp.Or(resp.Header.Get("Retry-After"), "a few"))
 	case to != nil && (to.Scheme != t.origin.Scheme || to.Host != t.origin.Host):
@@ -128,7 +132,7 @@ func (t *remoteTransport) dial(ctx context.Context, network, addr string) (net.C
 	host, port, _ := net.SplitHostPort(addr) // net/http passes a valid address
 	label, isMDNS := strings.CutSuffix(strings.TrimSuffix(host, "."), ".local")
 	if _, isUnknown := errors.AsType[*net.DNSError](err); isUnknown && isMDNS && t.origin.Scheme == "http" {
-// On Linux, a statically linked program cannot use the system's mDNS resolver.
+		// On Linux, a statically linked program cannot use the system's mDNS resolver.
 		lookupCtx, cancel := context.WithTimeout(ctx, mdnsTimeout)
 		defer cancel()
 		if found, _ := t.lookupMDNS(lookupCtx, label); len(found) > 0 {

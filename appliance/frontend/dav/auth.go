@@ -68,10 +68,12 @@ func NewPasswordAuthenticator(s CredentialStore, realm string, now func() time.T
 // challenges to respHeader.
 func (p *PasswordAuthenticator) Authenticate(respHeader http.Header, r *http.Request) (ident.AccountID, error) {
 	scheme, rest, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	byDigest, stale := strings.EqualFold(scheme, "Digest"), false
+	byDigest, stale, refusal := strings.EqualFold(scheme, "Digest"), false, account.ErrWrongCredentials
 	if name, password, ok := r.BasicAuth(); ok {
 		if id, err := p.credentialStore.CheckPassword(r.Context(), name, password); !errors.Is(err, account.ErrWrongCredentials) && !errors.Is(err, raftnode.ErrNoCircle) {
 			return id, err
+		} else if errors.Is(err, account.ErrWrongOrAway) {
+			refusal = err
 		}
 	} else if byDigest {
 		var id ident.AccountID
@@ -83,14 +85,17 @@ func (p *PasswordAuthenticator) Authenticate(respHeader http.Header, r *http.Req
 		respHeader.Add("WWW-Authenticate", p.digestChallenge(stale))
 	}
 	respHeader.Add("WWW-Authenticate", `Basic realm="`+p.realm+`", charset="UTF-8"`)
-	return "", account.ErrWrongCredentials
+	return "", refusal
 }
 
 // WriteAuthError writes the response for an error from Authenticate. wrongPasswordKey is the
-// message key for a wrong password. Only a wrong password results in status 401, because clients
-// discard their saved password when they get that status.
-func WriteAuthError(w http.ResponseWriter, translator *i18n.Translator, err error, wrongPasswordKey string) {
+// message key for a wrong password. For [account.ErrWrongOrAway], the message for awayKey follows as
+// a second line. Only a wrong password results in status 401, because clients discard their saved
+// password when they get that status.
+func WriteAuthError(w http.ResponseWriter, translator *i18n.Translator, err error, wrongPasswordKey, awayKey string) {
 	switch wait, _ := account.RetryDelay(err); {
+	case errors.Is(err, account.ErrWrongOrAway):
+		http.Error(w, translator.Translate(wrongPasswordKey)+"\n"+translator.Translate(awayKey), http.StatusUnauthorized)
 	case errors.Is(err, account.ErrWrongCredentials):
 		http.Error(w, translator.Translate(wrongPasswordKey), http.StatusUnauthorized)
 	case account.SetRetryAfter(w.Header(), err):

@@ -132,7 +132,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	var err error
 	if q.account, err = h.cfg.Auth.Authenticate(w.Header(), r); err != nil {
-		WriteAuthError(w, q.translator(), err, "dav.login")
+		WriteAuthError(w, q.translator(), err, "dav.login", "dav.login.away")
 		return
 	}
 	if err := q.serve(); err != nil {

@@ -106,6 +106,8 @@ func (q *request) explainError(err error) (int, string) {
 	t := dav.ExplainError(w, err)
 	if p, ok := errors.AsType[authError](err); ok {
 		switch wait, _ := account.RetryDelay(p.error); {
+		case errors.Is(p.error, account.ErrWrongOrAway):
+			return http.StatusUnauthorized, w.Translate("error.wrong") + " " + w.Translate("dav.login.away")
 		case errors.Is(p.error, account.ErrWrongCredentials):
 			t = space.UserErrorForCode(w, http.StatusUnauthorized, "logged-out")
 		case account.SetRetryAfter(q.w.Header(), p.error):

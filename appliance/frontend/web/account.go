@@ -31,6 +31,7 @@ type accountBody struct {
 	PasskeysURL        string
 	PasskeyCount       int  // the number of passkeys that the account has
 	AlertsAvailable    bool // the circle can send alerts to users
+	PasswordOnlyAtHome bool
 	OffersDailyEmail   bool
 	PasswordUnlocksBox bool   // the user is a keeper, and disk encryption is on
 	Keepers            string // the people who could read the user's files
@@ -55,11 +56,7 @@ func (q *request) renderAccount(f *page.Form, failedForm string) error {
 			body.Language = chosen.Lang()
 		}
 	}
-	if name := q.workingHost(); name != "" {
-		body.PasskeysURL = "https://" + name + "/passkey"
-	} else if q.R.TLS != nil {
-		body.PasskeysURL = "/passkey"
-	}
+	body.PasskeysURL, body.PasswordOnlyAtHome = q.passkeysURL(), acc.PasswordOnlyAtHome
 	for n := range circlestate.MaxCopies {
 		body.CopyCountOptions = append(body.CopyCountOptions, n+1)
 	}
@@ -67,6 +64,16 @@ func (q *request) renderAccount(f *page.Form, failedForm string) error {
 		body.KeptBoxName = q.LocalBoxNames().Box
 	}
 	return q.Render("me", page.Page{Title: q.Translate("me.title"), ActiveTab: "more", Form: f, Body: body})
+}
+
+// passkeysURL returns the URL of the page for adding passkeys, or "" if passkeys cannot be used.
+func (q *request) passkeysURL() string {
+	if name := q.workingHost(); name != "" {
+		return "https://" + name + "/passkey"
+	} else if q.R.TLS != nil {
+		return "/passkey"
+	}
+	return ""
 }
 
 func (q *request) handleChangePassword(f *page.Form) error {

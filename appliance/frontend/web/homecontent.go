@@ -29,12 +29,13 @@ const (
 // none, recent files and what others share with the user.
 type homeContent struct {
 	photosui.PhotoSummary
-	UnavailableText string // explains why there is no content yet
-	IsSpaceLost     bool   // the user's space is lost, so nothing can be added either
-	RecentFiles     []recentFileRow
-	Checklist       *setupChecklist // nil if there is none to show
-	SharedAlbums    []albumsui.AlbumTile
-	Sites           []filesui.SiteLink
+	UnavailableText    string // explains why there is no content yet
+	IsSpaceLost        bool   // the user's space is lost, so nothing can be added either
+	RecentFiles        []recentFileRow
+	Checklist          *setupChecklist // nil if there is none to show
+	SuggestsOnlyAtHome bool            // suggest the setting "Password only at home"
+	SharedAlbums       []albumsui.AlbumTile
+	Sites              []filesui.SiteLink
 }
 
 // recentFileRow is one file in the home page's list of recently changed files.
@@ -49,6 +50,7 @@ func (q *request) loadHomeContent(photos *photosui.PhotoSummary, timeout time.Du
 	}
 	if files != nil {
 		t.Checklist = q.loadSetupProgress(t, *files).checklist(q.Translator)
+		t.SuggestsOnlyAtHome = q.suggestsOnlyAtHome(*files)
 	}
 	return t
 }

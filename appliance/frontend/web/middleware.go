@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"redhen/appliance/account"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/user/connectui"
 	"redhen/appliance/frontend/web/user/guestui"
@@ -58,6 +59,7 @@ func setSecurityHeaders(h http.Header) {
 // false if nobody is logged in.
 func (s *Server) authenticate(q *page.Request) (ok bool) {
 	if q.UserSession, ok = s.sessionFromCookie(q); ok {
+		q.R = q.R.WithContext(account.WithSession(q.R.Context(), q.UserSession.Account))
 		q.SetLanguage(s.cfg.LanguagePrefs.PreferredTranslator(q.R.Context(), q.UserSession.Account))
 		s.recordUserActivity(q)
 	}

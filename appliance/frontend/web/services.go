@@ -82,6 +82,8 @@ type BoxInviter interface {
 // it.
 type SessionService interface {
 	Login(ctx context.Context, name, password string) (token string, s account.Session, err error)
+	// IsAtHome reports whether the client of a request is on the home network.
+	IsAtHome(ctx context.Context) bool
 	VerifySession(token string) (account.Session, error)
 	RenewSession(token string) (string, account.Session, error)
 	// Logout ends a session. If it returns false, the session ends at other boxes only once they

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"errors"
 	"net/http"
 	"slices"
 
@@ -122,6 +123,9 @@ func (q *request) handleLogin() error {
 		}
 		if !f.SetError(err, "login", "password") {
 			return err
+		}
+		if errors.Is(err, account.ErrWrongOrAway) {
+			f.FieldErrors["password"] += " " + q.Translate("login.away")
 		}
 		return q.renderLogin(f)
 	}

@@ -54,7 +54,7 @@ func authenticate(w http.ResponseWriter, r *http.Request, auth dav.Authenticator
 		if !op.Monitoring { // clients prefer Digest to Basic, but it works only with app passwords
 			w.Header()["Www-Authenticate"] = slices.DeleteFunc(w.Header()["Www-Authenticate"], func(c string) bool { return strings.HasPrefix(c, "Digest") })
 		}
-		dav.WriteAuthError(w, i18n.ForRequest(r), err, "ops.log-in")
+		dav.WriteAuthError(w, i18n.ForRequest(r), err, "ops.log-in", "ops.log-in.away")
 		return api.Caller{}, false
 	}
 	by := api.Caller{Account: who, Credential: api.ByPassword, Translator: i18n.English()}

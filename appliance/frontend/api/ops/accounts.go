@@ -26,6 +26,8 @@ func (s Accounts) Operations() []Operation {
 		bind(api.InviteUser, s.invite),
 		bindAction(api.RemoveAccount, s.remove),
 		bindAction(api.SetPassword, s.setPassword),
+		bind(api.GetPasswordOnlyAtHome, s.getPasswordOnlyAtHome),
+		bind(api.SetPasswordOnlyAtHome, s.setPasswordOnlyAtHome),
 		bind(api.ListAppPasswords, s.listAppPasswords),
 		bind(api.AddAppPassword, s.addAppPassword),
 		bindAction(api.RemoveAppPassword, s.removeAppPassword),

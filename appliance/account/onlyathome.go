@@ -1,0 +1,110 @@
+package account
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+
+	"redhen/provision/ident"
+	"redhen/provision/p2p/lan"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// The password of an account with [circlestate.Account.PasswordOnlyAtHome] is accepted only from a
+// home network, or together with a session of that account. For any other client it is checked,
+// counted and refused exactly like a wrong password, so that a stranger learns nothing.
+
+// ErrWrongOrAway is the [ErrWrongCredentials] that a client on the internet gets if any account of
+// the circle accepts its password only at home. It depends neither on the name nor on the password.
+// A frontend should explain the setting, because the client may be the account's owner.
+var ErrWrongOrAway = fmt.Errorf("%w (or the password works only at home)", ErrWrongCredentials)
+
+// tailscaleIPv6 is the range of Tailscale's IPv6 addresses, which are private but may be anywhere.
+// Its IPv4 addresses are those of carrier-grade NAT, which are not private.
+var tailscaleIPv6 = netip.MustParsePrefix("fd7a:115c:a1e0::/48")
+
+// proxyHeaders are the request headers that a reverse proxy adds.
+var proxyHeaders = []string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip"}
+
+// DetectProxy records in the context of a request whether a reverse proxy has passed it on. The
+// box does not know which proxies to believe, so their clients never count as being at home.
+func DetectProxy(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// By default, nginx adds no header but speaks HTTP/1.0, which no browser or app does.
+		if !r.ProtoAtLeast(1, 1) || slices.ContainsFunc(proxyHeaders, func(name string) bool { return r.Header[name] != nil }) {
+			s := sourceFromContext(r.Context())
+			s.proxied = true
+			r = r.WithContext(context.WithValue(r.Context(), requestSourceKey{}, s))
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// WithSession records in the context that the request has a valid session of the account. The
+// account's password is then accepted from anywhere.
+func WithSession(ctx context.Context, id ident.AccountID) context.Context {
+	s := sourceFromContext(ctx)
+	s.sessionAccount = id
+	return context.WithValue(ctx, requestSourceKey{}, s)
+}
+
+// IsAtHome reports whether the client that ctx records is on this machine or on its home network.
+func (a *Authenticator) IsAtHome(ctx context.Context) bool {
+	return isAtHome(ctx, a.throttler.Interfaces())
+}
+
+func isAtHome(ctx context.Context, interfaces lan.Interfaces) bool {
+	s := sourceFromContext(ctx)
+	if !s.onNetwork && !s.forwarded {
+		return true
+	}
+	// A VPN's interface often has a prefix of one address, so the client's address does not give it
+	// away. The address that the client has connected to does.
+	local, _ := ctx.Value(http.LocalAddrContextKey).(*net.TCPAddr)
+	isTunneled := local != nil && slices.ContainsFunc(interfaces, func(i lan.Interface) bool {
+		return i.Flags&net.FlagPointToPoint != 0 &&
+			slices.ContainsFunc(i.Prefixes, func(p netip.Prefix) bool { return local.IP.Equal(p.Addr().AsSlice()) })
+	})
+	from := s.addr.Unmap()
+	return !s.forwarded && !s.proxied && !isTunneled && !tailscaleIPv6.Contains(from) && interfaces.IsHomeAddr(from)
+}
+
+// refusesPassword reports whether the user's password does not count for the client that ctx
+// records.
+func (a *Authenticator) refusesPassword(ctx context.Context, user circlestate.Account) bool {
+	return !a.IsAtHome(ctx) && user.PasswordOnlyAtHome && sourceFromContext(ctx).sessionAccount != user.ID
+}
+
+// explainRefusal replaces ErrWrongCredentials with ErrWrongOrAway where that applies. The argument
+// name is the login name that the client has sent.
+func (a *Authenticator) explainRefusal(ctx context.Context, name string, err error) error {
+	if !errors.Is(err, ErrWrongCredentials) || a.IsAtHome(ctx) {
+		return err
+	}
+	session, applies := sourceFromContext(ctx).sessionAccount, false
+	_ = a.readCircleState(func(v circlestate.View) { // without the circle state, the plain error is right too
+		own, isLoggedIn := v.Account(session)
+		applies = !(isLoggedIn && own.LoginName == name) &&
+			slices.ContainsFunc(v.Accounts(), func(u circlestate.Account) bool { return u.PasswordOnlyAtHome && !u.IsRemoved })
+	})
+	if applies {
+		return ErrWrongOrAway
+	}
+	return err
+}
+
+// hasRefusedPassword reports whether password is that of one of the given accounts, which has
+// refused it only because the client is not at home.
+func (a *Authenticator) hasRefusedPassword(ctx context.Context, accounts []circlestate.Account, password string) bool {
+	return slices.ContainsFunc(accounts, func(user circlestate.Account) bool {
+		if !a.refusesPassword(ctx, user) {
+			return false
+		}
+		_, err := a.checkAccountPassword(WithSession(ctx, user.ID), user.LoginName, password)
+		return !errors.Is(err, ErrWrongCredentials)
+	})
+}
