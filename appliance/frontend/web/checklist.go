@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/admin/encryptionui"
 	"redhen/appliance/frontend/web/recent"
 	"redhen/appliance/i18n"
@@ -108,6 +107,5 @@ func (q *request) handleDismissChecklist() error {
 	if err := q.recordChecklistAnswer(checklistDismissedProp); err != nil {
 		return err
 	}
-	q.RedirectFlash("/", page.Flash{Text: q.Translate("checklist.dismissed")})
-	return nil
+	return q.RedirectWithMessage("/", q.Translate("checklist.dismissed"))
 }

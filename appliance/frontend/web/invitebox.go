@@ -209,6 +209,5 @@ func (q *request) handleRevokeTicket(f *page.Form) error {
 	if err := page.Run(q.Request, api.RevokeTicket, api.TicketRequest{Ticket: f.Get("ticket")}); err != nil && !errors.Is(err, pair.ErrNoOpenTicket) {
 		return err
 	}
-	q.RedirectFlash("/invite/box", page.Flash{Text: q.Translate("invite.revoked")})
-	return nil
+	return q.RedirectWithMessage("/invite/box", q.Translate("invite.revoked"))
 }

@@ -197,8 +197,7 @@ func (p *Pages) handleSetDomain(q *page.Request, f *page.Form) error {
 	if err := page.Run(q, api.SetDomain, settingsFromForm(f)); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
-	q.RedirectFlash("/circle/name", page.Flash{Text: q.Translate("name.set", "name", f.Get("domain"))})
-	return nil
+	return q.RedirectWithMessage("/circle/name", q.Translate("name.set", "name", f.Get("domain")))
 }
 
 func (p *Pages) handleRemoveDomain(q *page.Request, f *page.Form) error {
@@ -218,8 +217,7 @@ func (p *Pages) handleSetCTSearch(q *page.Request, f *page.Form) error {
 	if err := page.Run(q, api.SetCTSearch, in); err != nil {
 		return q.RenderFormError(f, err, func(f *page.Form) error { return p.renderDomainPage(q, f, "search") }, "password")
 	}
-	q.RedirectFlash("/circle/name", page.Flash{Text: q.Translate(doneKey)})
-	return nil
+	return q.RedirectWithMessage("/circle/name", q.Translate(doneKey))
 }
 
 // handleSetServesVisitors sets whether this box serves visitors of the domain name itself or only
@@ -230,6 +228,5 @@ func handleSetServesVisitors(q *page.Request, f *page.Form) error {
 		return err
 	}
 	messageKey := map[bool]string{true: "name.serves.on", false: "name.serves.off"}[on]
-	q.RedirectFlash("/circle/name", page.Flash{Text: q.Translate(messageKey, "box", q.LocalBoxNames().Box)})
-	return nil
+	return q.RedirectWithMessage("/circle/name", q.Translate(messageKey, "box", q.LocalBoxNames().Box))
 }

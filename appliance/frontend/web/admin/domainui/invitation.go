@@ -120,6 +120,5 @@ func (p *Pages) handleAcceptInvitation(q *page.Request, f *page.Form) error {
 	if status, err := page.Get(q, api.GetDomain); err == nil && status.Domain == "" && label == "" {
 		next += "?way=" + p.freeNameMethod()
 	}
-	q.RedirectFlash(next, page.Flash{Text: q.Translate("remote.invitation.accepted")})
-	return nil
+	return q.RedirectWithMessage(next, q.Translate("remote.invitation.accepted"))
 }

@@ -65,6 +65,5 @@ func confirmRemoval(q *page.Request, f *page.Form, remove api.Op[api.NameRequest
 	if err := page.Run(q, remove, api.NameRequest{Name: b.Name}); err != nil {
 		return q.RenderFormError(f, err, render, "password")
 	}
-	q.RedirectFlash("/circle/name", page.Flash{Text: q.Translate("remote.removed", "name", b.Name)})
-	return nil
+	return q.RedirectWithMessage("/circle/name", q.Translate("remote.removed", "name", b.Name))
 }

@@ -61,15 +61,15 @@ func (p *Pages) Routes() page.Routes {
 		"GET /import/{id}":       p.wrapHandler((*organizerRequest).handleImportResultPage),
 
 		"GET /calendar/create":    p.sectionHandler(calendarSection, (*organizerRequest).handleNewCollectionPage),
-		"POST /calendar/create":   p.sectionHandler(calendarSection, (*organizerRequest).handleCreateCollection),
-		"POST /calendar/undelete": p.sectionHandler(calendarSection, (*organizerRequest).handleRestoreCollection),
+		"POST /calendar/create":   p.sectionForm(calendarSection, (*organizerRequest).handleCreateCollection),
+		"POST /calendar/undelete": p.sectionForm(calendarSection, (*organizerRequest).handleRestoreCollection),
 		"GET /calendar/settings":  p.collectionHandler(calendarSection, (*collectionRequest).handleSettingsPage),
 		"POST /calendar/settings": p.collectionHandler(calendarSection, page.WithForm((*collectionRequest).handleSettingsChange)),
 		"GET /calendar/export":    p.collectionHandler(calendarSection, (*collectionRequest).handleExport),
 
 		"GET /contacts/create":    p.sectionHandler(contactsSection, (*organizerRequest).handleNewCollectionPage),
-		"POST /contacts/create":   p.sectionHandler(contactsSection, (*organizerRequest).handleCreateCollection),
-		"POST /contacts/undelete": p.sectionHandler(contactsSection, (*organizerRequest).handleRestoreCollection),
+		"POST /contacts/create":   p.sectionForm(contactsSection, (*organizerRequest).handleCreateCollection),
+		"POST /contacts/undelete": p.sectionForm(contactsSection, (*organizerRequest).handleRestoreCollection),
 		"GET /contacts/settings":  p.collectionHandler(contactsSection, (*collectionRequest).handleSettingsPage),
 		"POST /contacts/settings": p.collectionHandler(contactsSection, page.WithForm((*collectionRequest).handleSettingsChange)),
 		"GET /contacts/export":    p.collectionHandler(contactsSection, (*collectionRequest).handleExport),
@@ -103,6 +103,11 @@ func (p *Pages) wrapHandler(fn func(*organizerRequest) error) page.Handler {
 
 func (p *Pages) sectionHandler(s section, fn func(*organizerRequest, section) error) page.Handler {
 	return p.wrapHandler(func(or *organizerRequest) error { return fn(or, s) })
+}
+
+// sectionForm is like sectionHandler for a function that handles a form.
+func (p *Pages) sectionForm(s section, fn func(*organizerRequest, section, *page.Form) error) page.Handler {
+	return p.wrapHandler(page.WithForm(func(or *organizerRequest, f *page.Form) error { return fn(or, s, f) }))
 }
 
 // listCollections returns the user's calendars or address books, and those shared with the user. It

@@ -67,11 +67,7 @@ func (or *organizerRequest) renderNewCollection(s section, form *page.Form) erro
 
 // handleCreateCollection creates a collection. Submitting the form twice creates only one, while
 // going back and typing another name creates a second.
-func (or *organizerRequest) handleCreateCollection(s section) error {
-	form, err := or.ParseForm()
-	if err != nil {
-		return err
-	}
+func (or *organizerRequest) handleCreateCollection(s section, form *page.Form) error {
 	// Create the default collection first. Otherwise the new collection, which may be shared, would
 	// be the only place where the user's phone can save private events or contacts.
 	if _, err := or.Organizer.OwnCollections(or.R.Context(), or.userFiles, s.kind); err != nil {
@@ -204,11 +200,7 @@ func (cr *collectionRequest) deleteOrLeave() error {
 }
 
 // handleRestoreCollection undoes the deletion of a collection.
-func (or *organizerRequest) handleRestoreCollection(s section) error {
-	form, err := or.ParseForm()
-	if err != nil {
-		return err
-	}
+func (or *organizerRequest) handleRestoreCollection(s section, form *page.Form) error {
 	node, err := hex.DecodeString(form.Get("node"))
 	if err != nil || len(node) != len(catalog.NodeID{}) {
 		return space.ErrNotFound

@@ -44,8 +44,7 @@ func (q rewindPage) handleRewindAction(f *page.Form) (err error) {
 		if err := page.Run(q.Request, api.DismissBursts, api.SpaceRequest{Space: q.spaceName}); err != nil {
 			return err
 		}
-		q.RedirectFlash(q.urlFor("/files", "/"), page.Flash{Text: q.Translate("rewind.dismissed")})
-		return nil
+		return q.RedirectWithMessage(q.urlFor("/files", "/"), q.Translate("rewind.dismissed"))
 	}
 	r := rewind.Request{Path: q.path, IncludesCalendars: f.Get("calendars") != ""}
 	if r.To, err = time.Parse(time.RFC3339, f.Get("to")); err == nil {
@@ -98,8 +97,7 @@ func (q rewindPage) startJob(work api.Job[api.RewindProgress], r rewind.Request,
 func (q rewindPage) handleRewindJobPage() error {
 	state, _ := q.job().Snapshot()
 	if !state.Started {
-		q.RedirectFlash(q.rewindURL("/"), page.Flash{Text: q.Translate("rewind.interrupted")})
-		return nil
+		return q.RedirectWithMessage(q.rewindURL("/"), q.Translate("rewind.interrupted"))
 	}
 	body := q.buildJobBody(state)
 	return q.Render("rewinding", page.Page{Title: q.Translate("rewind.title"), ActiveTab: "files", Body: body, AutoUpdates: body.IsRunning, ExtraStylesheet: "rewind.css"})

@@ -131,8 +131,7 @@ func (q *request) handleOrphansPage() error {
 func (q *request) handleResolveOrphan(f *page.Form) error {
 	sp, err := q.Sites.WithServices().LookupOrphan(f.Get("site"))
 	if errors.Is(err, space.ErrNotFound) {
-		q.RedirectFlash(OrphansPath, page.Flash{Text: q.Translate("orphan.answered")})
-		return nil
+		return q.RedirectWithMessage(OrphansPath, q.Translate("orphan.answered"))
 	}
 	if err != nil {
 		return err

@@ -120,8 +120,7 @@ func (s *siteRequest) handleAddPhoto(f *page.Form) error {
 		s.RedirectFlash(b.PickerURL, page.Flash{IsError: true, Text: s.libraryPhotoErrorText(err)})
 		return nil
 	}
-	s.RedirectFlash(b.EditURL, page.Flash{Text: s.Translate("sites.picture.done")})
-	return nil
+	return s.RedirectWithMessage(b.EditURL, s.Translate("sites.picture.done"))
 }
 
 // storeLibraryPhoto stores a copy of a photo from the user's own space in the site's unpublished

@@ -91,40 +91,40 @@ func (p *Pages) Routes() page.Routes {
 	return page.Routes{Templates: Templates, Cards: page.Cards{page.CardsKeeper: p.orphanCards}, Sections: HomeSection.From(p.homePageSites), MenuEntry: menuEntry, RemovalNotice: p.AccountClosureNotice, LoginOptional: public, Authenticated: map[string]page.Handler{
 		"GET /sites":               p.handler((*request).handleList),
 		"GET /live/sites":          p.handler((*request).handleLiveList),
-		"POST /sites/back":         p.handler(withForm((*request).handleRestoreSite)),
+		"POST /sites/back":         p.handler(page.WithForm((*request).handleRestoreSite)),
 		"GET /sites/new":           p.handler((*request).handleCreatePage),
-		"POST /sites/new":          p.handler(withForm((*request).handleCreate)),
+		"POST /sites/new":          p.handler(page.WithForm((*request).handleCreate)),
 		"GET /sites/new/{starter}": p.handler((*request).handleStarterImage),
 		"POST /sites/drop":         p.handler((*request).handleCreateFromUpload),
 
 		"GET /site/{site}":        p.handler((*request).handleSite),
-		"POST /site/{site}":       p.siteHandler(withForm((*siteRequest).handleOverviewAction)),
-		"POST /site/{site}/begin": p.siteHandler(withForm((*siteRequest).handleInitializeSite)),
+		"POST /site/{site}":       p.siteHandler(page.WithForm((*siteRequest).handleOverviewAction)),
+		"POST /site/{site}/begin": p.siteHandler(page.WithForm((*siteRequest).handleInitializeSite)),
 		"POST /site/{site}/drop":  p.siteHandler((*siteRequest).handleUploadVersion),
 		"GET /site/{site}/pages":  p.siteHandler((*siteRequest).handleFileList),
-		"POST /site/{site}/pages": p.siteHandler(withForm((*siteRequest).handleRemoveFile)),
-		"POST /site/{site}/back":  p.siteHandler(withForm((*siteRequest).handleRestoreFile)),
+		"POST /site/{site}/pages": p.siteHandler(page.WithForm((*siteRequest).handleRemoveFile)),
+		"POST /site/{site}/back":  p.siteHandler(page.WithForm((*siteRequest).handleRestoreFile)),
 		"GET /site/{site}/edit":   p.siteHandler((*siteRequest).handleEditPage),
 		"GET /site/{site}/who":    p.siteHandler((*siteRequest).handleAudiencePage),
-		"POST /site/{site}/who":   p.siteHandler(withForm((*siteRequest).handleSetAudience)),
-		"POST /site/{site}/link":  p.siteHandler(withForm((*siteRequest).handleRotateSecretLink)),
+		"POST /site/{site}/who":   p.siteHandler(page.WithForm((*siteRequest).handleSetAudience)),
+		"POST /site/{site}/link":  p.siteHandler(page.WithForm((*siteRequest).handleRotateSecretLink)),
 		"GET /site/{site}/more":   p.siteHandler((*siteRequest).handleSettingsPage),
-		"POST /site/{site}/more":  p.siteHandler(withForm((*siteRequest).handleSettingsAction)),
+		"POST /site/{site}/more":  p.siteHandler(page.WithForm((*siteRequest).handleSettingsAction)),
 
 		"POST /site/{site}/preview":        p.siteHandler((*siteRequest).handlePreview),
 		"GET /site/{site}/asset/{path...}": p.siteHandler((*siteRequest).handlePreviewAsset),
 		"POST /site/{site}/picture":        p.siteHandler((*siteRequest).handleUploadImage),
 		"GET /site/{site}/photos":          p.siteHandler((*siteRequest).handlePhotoPicker),
-		"POST /site/{site}/photos":         p.siteHandler(withForm((*siteRequest).handleAddPhoto)),
+		"POST /site/{site}/photos":         p.siteHandler(page.WithForm((*siteRequest).handleAddPhoto)),
 
 		"GET /site/{site}/entries":  p.siteHandler((*siteRequest).handleAppEntriesPage),
-		"POST /site/{site}/entries": p.siteHandler(withForm((*siteRequest).handleRemoveAppEntries)),
+		"POST /site/{site}/entries": p.siteHandler(page.WithForm((*siteRequest).handleRemoveAppEntries)),
 	}, Keeper: map[string]page.Handler{
 		"GET /sites/left":  p.handler((*request).handleOrphansPage),
-		"POST /sites/left": p.handler(withForm((*request).handleResolveOrphan)),
+		"POST /sites/left": p.handler(page.WithForm((*request).handleResolveOrphan)),
 	}, BoxKeeper: map[string]page.Handler{
 		"GET /box/sites":  p.handler((*request).handleBoxSitesPage),
-		"POST /box/sites": page.WithCommitTimeout(p.handler(withForm((*request).handleSetSiteDisabled))),
+		"POST /box/sites": page.WithCommitTimeout(p.handler(page.WithForm((*request).handleSetSiteDisabled))),
 	}}
 }
 
@@ -136,17 +136,6 @@ type request struct {
 
 func (p *Pages) handler(fn func(*request) error) page.Handler {
 	return func(q *page.Request) error { return fn(&request{p, q}) }
-}
-
-// withForm returns a handler that parses the submitted form and passes it to fn.
-func withForm[Q interface{ ParseForm() (*page.Form, error) }](fn func(Q, *page.Form) error) func(Q) error {
-	return func(q Q) error {
-		f, err := q.ParseForm()
-		if err != nil {
-			return err
-		}
-		return fn(q, f)
-	}
 }
 
 // siteRequest is a request by an editor that concerns one of that editor's sites.
