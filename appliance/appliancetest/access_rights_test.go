@@ -204,15 +204,15 @@ func checkOperationRequests(t *testing.T, box *appliancetest.Box, rights accessR
 				// The API accepts no session cookie. Only pages call operations for a session.
 				isAdmitted := want.admits(c, false) && c.credential != api.BySession || route == "GET /metrics" && c.column == "metrics password"
 				method, path := exampleRequest(strings.Replace(route, "{"+want.self+"}", cmp.Or(c.login, "x"), 1))
-				if isAdmitted && method != "GET" && !hasJSON && !strings.Contains(route, "{") {
+				if isAdmitted && c.credential == api.ByPassword {
+					checkOtherUserIsRefused(t, c, route, want, hasJSON)
+				}
+				if isAdmitted && method != "GET" && !hasJSON && !strings.Contains(strings.Replace(route, "{"+want.self+"}", "", 1), "{") {
 					continue // the request would be complete, and change the box
 				}
 				got := c.send(method, path, "")
 				if isRefusal(got.StatusCode) == isAdmitted || got.StatusCode == http.StatusInternalServerError {
 					t.Errorf("%s by %v: status %d, want admitted: %v\n%.200s", route, c, got.StatusCode, isAdmitted, got.Body)
-				}
-				if isAdmitted && c.credential == api.ByPassword {
-					checkOtherUserIsRefused(t, c, route, want, hasJSON)
 				}
 			}
 		}
