@@ -16,7 +16,7 @@ import (
 
 // The password of an account with [circlestate.Account.PasswordOnlyAtHome] is accepted only from a
 // home network, or together with a session of that account. For any other client it is checked,
-// counted and refused exactly like a wrong password, so that a stranger learns nothing.
+// counted and refused exactly like a wrong password, so that the refusal reveals nothing.
 
 // ErrWrongOrAway is the [ErrWrongCredentials] that a client on the internet gets if any account of
 // the circle accepts its password only at home. It depends neither on the name nor on the password.
