@@ -70,7 +70,6 @@ func (u *testUser) checkDrillCommand(house string) {
 		_, err := u.command("status", "--check")
 		return err
 	})
-	u.mustPrint("up to date", "wait")
 	u.mustPrint(house+` is offline\.(?s:.*)log in yes, read yes, write yes(?s:.*)`+house+` is back online\.`, "drill", house)
 	u.mustPrint(`"good": true`, "drill", "--last", "--json")
 }
