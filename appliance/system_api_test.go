@@ -7,12 +7,14 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/systemlog"
 	"redhen/appliance/system/power"
+	"redhen/appliance/system/update"
 	"redhen/provision/statedir"
 )
 
@@ -80,5 +82,22 @@ func TestSystemPages_WorkOnBoxWithoutKey(t *testing.T) {
 	pages := crawlWebUI(t, b, "/login", "/box/log")
 	if !strings.Contains(pages["/box/log.txt"], "box key is lost") || !strings.Contains(pages["/box/restart"], "can’t tell whether other boxes are online") { // not a message
 		t.Errorf("%s\n%s", pages["/box/log.txt"], pages["/box/restart"])
+	}
+}
+
+func TestAPI_ExplainsOutdatedReleaseOverTheNetwork(t *testing.T) {
+	t.Parallel()
+	dir, _ := newUsedStateDir(t)
+	cfg := testConfig(dir)
+	cfg.UpdateConfig = &update.Config{InstallTarget: onTrialSystem{}}
+	a, err := Open(cfg)
+	must(t, err)
+	a.releaseManager.IsReleaseTooOld = true
+	var wg sync.WaitGroup
+	wg.Go(func() { a.Run(t.Context()) })
+	t.Cleanup(wg.Wait)
+	_, err = api.GetQuota.Get(t.Context(), newRemoteClient(a.Addr()))
+	if e, ok := errors.AsType[*api.Error](err); !ok || e.Code != "too-old" {
+		t.Errorf("quota: %v", err)
 	}
 }

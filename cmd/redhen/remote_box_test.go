@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"redhen/appliance"
@@ -78,7 +79,8 @@ func TestAddress_ManagesARealBox(t *testing.T) {
 	redhen(0, "newer items? move", mia+"rewind mia 2h --dry-run")
 	redhen(0, ".", undo)
 
-	testkit.Must(t, os.WriteFile("folder/index.md", []byte("# Fresh eggs"), 0o600))
+	testkit.Must(t, os.WriteFile("folder/index.md", []byte("# Fresh [eggs](eggs)"), 0o600)) // the link redirects
+	testkit.Must(t, os.CopyFS("folder/eggs", fstest.MapFS{"index.html": {Data: []byte("Twelve")}}))
 	redhen(0, "at "+web+"/~shop", mia+"site shop --from folder")
 	redhen(0, "To view the site without redhen", mia+"export shop site")
 	redhen(0, "Exported", mia+"export mia everything --all")

@@ -76,7 +76,7 @@ func (t *remoteTransport) isFromAPI(resp *http.Response) bool {
 		return wantsPage && to.Scheme == t.origin.Scheme && to.Host == t.origin.Host
 	}
 	if resp.StatusCode == http.StatusOK { // a downloaded file may have any type
-		return resp.Request.Method == http.MethodGet || !strings.HasPrefix(kind, "text/html")
+		return wantsPage || resp.Request.Method == http.MethodGet || !strings.HasPrefix(kind, "text/html")
 	}
 	return kind == "application/json" || wantsPage && resp.StatusCode == http.StatusNotFound
 }
