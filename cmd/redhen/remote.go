@@ -45,6 +45,10 @@ func (a *app) selectBox(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", source, err)
 	}
+	// These commands took "--address HOST --keeper LOGIN" first, where a bare host means plain HTTP.
+	if slices.Contains([]string{"syslog", "restart", "shutdown"}, cmd.Name()) && address.Login == "" && !strings.Contains(a.address, "://") {
+		address.Origin.Scheme = "http"
+	}
 	r := &remoteBox{Address: address}
 	if as := flags.Lookup("as"); as != nil {
 		r.Login, as.Annotations = cmp.Or(r.Login, as.Value.String()), map[string][]string{remoteDefault: {""}} // the box knows the caller

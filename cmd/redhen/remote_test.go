@@ -205,3 +205,15 @@ func TestCommands_KeepTheirOldNames(t *testing.T) {
 		}
 	}
 }
+
+func TestAddress_KeepsPlainHTTPForTheOldForm(t *testing.T) {
+	for address, want := range map[string]string{"mill.example.org": "http", "anna@mill.example.org": "https", "https://mill.example.org": "https"} {
+		a := &app{}
+		cmd := findCommand(t, a.rootCommand(), "syslog")
+		testkit.Must(t, cmd.ParseFlags([]string{"--address", address, "--keeper", "anna"}))
+		testkit.Must(t, a.selectBox(cmd, nil))
+		if got := a.remote.Origin.Scheme; got != want {
+			t.Errorf("%s: %s, want %s", address, got, want)
+		}
+	}
+}
