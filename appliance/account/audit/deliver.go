@@ -19,9 +19,9 @@ const (
 	// for a user, so that they cannot displace the rest of the log.
 	MaxEvents = circlestate.MaxEvents / 10
 
-	readReportInterval = 24 * time.Hour   // between two events or emails about the same kind of read
-	mailInterval       = 15 * time.Minute // between two attempts; a mail server may lock out a hasty client
-	maxMailAge         = 7 * 24 * time.Hour
+	readReportInterval = 24 * time.Hour     // between two events or emails about the same kind of read
+	mailInterval       = 15 * time.Minute   // between two attempts; a mail server may lock out a hasty client
+	maxAge             = 7 * 24 * time.Hour // of an unsent email, and of a record for an unknown account
 	retryInterval      = 30 * time.Second
 	stepTimeout        = time.Minute
 )
@@ -50,7 +50,7 @@ func (l *Log) deliver(ctx context.Context, key string, before record) record {
 	if err := l.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error {
 		user, _ = v.Account(before.User)
 		return nil
-	}); err != nil {
+	}); err != nil || user.ID == "" && l.isRecent(before.Notice.Last, maxAge) { // after a start, the box may not have applied the account yet
 		return before
 	}
 	fails := func(step func(context.Context) error) bool {
@@ -65,7 +65,7 @@ func (l *Log) deliver(ctx context.Context, key string, before record) record {
 	r, isActive := before, user.ID != "" && !user.IsRemoved
 	if r.NeedsMail && isActive && !l.isRecent(r.LastMailAt, mailInterval) {
 		r.LastMailAt = l.cfg.Now()
-		r.NeedsMail = fails(func(ctx context.Context) error { return l.sendMail(ctx, r) }) && l.isRecent(r.Notice.Last, maxMailAge)
+		r.NeedsMail = fails(func(ctx context.Context) error { return l.sendMail(ctx, r) }) && l.isRecent(r.Notice.Last, maxAge)
 	}
 	r.NeedsMail = r.NeedsMail && isActive
 	r.NeedsStore = r.NeedsStore && isActive && fails(func(ctx context.Context) error { return l.Dismiss(ctx, r.User, time.Time{}) }) // stores without dismissing
