@@ -4,14 +4,19 @@ import (
 	"archive/zip"
 	"bytes"
 	"encoding/base64"
+	"errors"
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/album"
+	"redhen/appliance/files/budget"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page/pagetest"
@@ -70,6 +75,7 @@ func TestNetwork_UsersReachOnlyTheirOwnData(t *testing.T) {
 		checkOthersDataIsRefused(t, b, keeper, member)
 		checkOthersThingsLookMissing(keeper, member)
 		checkViewerOfAlbum(t, b, keeper, member)
+		checkImportsReserveMemory(t, b, member)
 	})
 }
 
@@ -123,6 +129,33 @@ func checkOthersThingsLookMissing(keeper, member dataUser) {
 	keeper.call("DELETE /v1/buckets/bens-bucket", "").WantStatus(400)
 	member.call("DELETE /v1/buckets/bens-bucket", "").WantStatus(200)
 	keeper.call("GET /v1/buckets", "").WantNo("bens-bucket")
+}
+
+// checkImportsReserveMemory calls the operations that hold a whole list or report in memory, while
+// other requests have reserved all of it.
+func checkImportsReserveMemory(t *testing.T, b *appliancetest.Box, user dataUser) {
+	b.MustWrite("ben", "/hen.jpg", []byte("hen"))
+	user.call("PUT /v1/spaces/ben/imports/1?name=report.txt", "text").WantStatus(200)
+	memory := budget.New()
+	var serve func(others []int64)
+	serve = func(others []int64) {
+		memory.Handler(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			if len(others) > 0 {
+				must(t, budget.Reserve(r.Context(), others[0]))
+				serve(others[1:])
+				return
+			}
+			for credential, want := range map[api.Credential]error{api.ByPassword: budget.ErrExhausted, api.BySocket: nil} {
+				by := api.Caller{Account: user.id, Credential: credential}
+				_, listErr := api.ListPhotos.Do(r.Context(), b.Operations(), by, api.SpaceRequest{Space: "ben"})
+				_, reportErr := api.WriteImportReport.Do(r.Context(), b.Operations(), by, api.ImportReportRequest{Space: "ben", ID: "1", Upload: api.Upload{Content: strings.NewReader("text"), Size: 4}})
+				if !errors.Is(listErr, want) || !errors.Is(reportErr, want) {
+					t.Errorf("credential %d: got %v and %v, want %v", credential, listErr, reportErr, want)
+				}
+			}
+		})).ServeHTTP(nil, httptest.NewRequest("GET", "/", nil))
+	}
+	serve(slices.Repeat([]int64{1 << 20}, 32)) // fills the pool for small reservations
 }
 
 func checkViewerOfAlbum(t *testing.T, b *appliancetest.Box, owner, viewer dataUser) {

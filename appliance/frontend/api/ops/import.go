@@ -1,16 +1,19 @@
 package ops
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"io"
+	"strings"
 	"sync"
 
 	"redhen/appliance/account/audit"
 	"redhen/appliance/account/langpref"
 	"redhen/appliance/circle"
 	"redhen/appliance/feature/importer"
+	"redhen/appliance/files/budget"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
@@ -19,8 +22,12 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// maxImportReportBytes is the maximum size of an import report, in bytes.
-const maxImportReportBytes = 64 << 20
+const (
+	// maxImportReportBytes is the maximum size of an import report, in bytes.
+	maxImportReportBytes = 64 << 20
+	// photoEntryBytes estimates the memory for one entry of a list of photos, including its JSON.
+	photoEntryBytes = 1 << 10
+)
 
 // Imports imports photos that a client has read.
 type Imports struct {
@@ -64,7 +71,16 @@ func explainImportError(err error) error {
 
 type importStore struct {
 	*importer.SpaceStore
-	user ident.AccountID // for whom it acts
+	user        ident.AccountID // for whom it acts
+	isAtMachine bool
+}
+
+// reserve reserves memory for a request from the network. A command at the machine never waits for it.
+func (s importStore) reserve(ctx context.Context, size int64) error {
+	if s.isAtMachine {
+		return nil
+	}
+	return budget.Reserve(ctx, size)
 }
 
 // store returns the import store for a space. Like the import page, a caller on the network can
@@ -79,7 +95,7 @@ func (s Imports) store(ctx context.Context, by api.Caller, name string) (importS
 	}
 	auditFor(s.Audit, by, fs.Account()).Record(fs.Account(), audit.PhotoImport, "")
 	store, _ := s.stores.LoadOrStore(importStoreKey{name, fs.Account()}, importer.NewSpaceStore(fs))
-	return importStore{store.(*importer.SpaceStore), fs.Account()}, nil
+	return importStore{store.(*importer.SpaceStore), fs.Account(), by.IsAtMachine()}, nil
 }
 
 func (s Imports) target(ctx context.Context, store importStore, _ api.SpaceRequest) (info api.ImportTargetInfo, err error) {
@@ -93,8 +109,19 @@ func (s Imports) target(ctx context.Context, store importStore, _ api.SpaceReque
 
 func (s Imports) listPhotos(ctx context.Context, store importStore, _ api.SpaceRequest) ([]importer.ExistingFile, error) {
 	list := []importer.ExistingFile{}
-	err := store.WalkExisting(ctx, func(f importer.ExistingFile) { list = append(list, f) })
-	return list, err
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	err := store.WalkExisting(ctx, func(f importer.ExistingFile) {
+		const step = 1000 // entries per reservation
+		if len(list)%step == 0 {
+			if err := store.reserve(ctx, int64(len(list)+step)*photoEntryBytes); err != nil {
+				cancel(err)
+				return
+			}
+		}
+		list = append(list, f)
+	})
+	return list, cmp.Or(context.Cause(ctx), err)
 }
 
 func (s Imports) putPhoto(ctx context.Context, store importStore, in api.PutPhotoRequest) error {
@@ -144,11 +171,19 @@ func (s Imports) list(ctx context.Context, store importStore, _ api.SpaceRequest
 }
 
 func (s Imports) writeReport(ctx context.Context, store importStore, in api.ImportReportRequest) (api.PastImport, error) {
-	text, err := io.ReadAll(io.LimitReader(in.Content, maxImportReportBytes+1))
-	if err != nil || len(text) > maxImportReportBytes {
+	size := in.Size
+	if size < 0 || size > maxImportReportBytes {
+		size = maxImportReportBytes
+	}
+	if err := store.reserve(ctx, size); err != nil {
+		return api.PastImport{}, err
+	}
+	var text strings.Builder
+	text.Grow(int(size) + 1)
+	if n, err := io.Copy(&text, io.LimitReader(in.Content, maxImportReportBytes+1)); err != nil || n > maxImportReportBytes {
 		return api.PastImport{}, space.ErrUploadTruncated
 	}
-	reportPath, err := store.WriteReport(ctx, in.ID, in.Name, string(text))
+	reportPath, err := store.WriteReport(ctx, in.ID, in.Name, text.String())
 	return api.PastImport{ID: in.ID, ReportPath: reportPath}, err
 }
 
