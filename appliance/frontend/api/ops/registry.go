@@ -118,7 +118,6 @@ func (r *Registry) checkAccount(by api.Caller, op api.Declaration) error {
 		return ErrAtMachine
 	}
 	isBoxKeeper := r.boxKeeper(members) == by.Account
-	isKeeper := slices.ContainsFunc(members.ActiveBoxes(), func(b roster.Box) bool { return b.KeeperID == by.Account })
 	// mutant: let an app password administer the box
 	if by.Credential == api.ByAppPassword && !(op.Monitoring && isBoxKeeper) {
 		return ErrAppPassword
@@ -126,7 +125,7 @@ func (r *Registry) checkAccount(by api.Caller, op api.Declaration) error {
 	switch {
 	case op.Access == api.BoxKeeper && !isBoxKeeper:
 		return ErrNotBoxKeeper
-	case op.Access == api.Keeper && !isKeeper && !isBoxKeeper: // a box that has left is not active
+	case op.Access == api.Keeper && !isActiveKeeper(r.cfg.Circle, by.Account):
 		return ErrNotKeeper
 	case op.NeedsPassword && by.Credential == api.BySession && !by.IsConfirmed:
 		return ErrUnconfirmed

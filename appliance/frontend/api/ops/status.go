@@ -3,7 +3,6 @@ package ops
 import (
 	"context"
 	"net/http"
-	"slices"
 
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
@@ -12,7 +11,6 @@ import (
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
-	"redhen/provision/roster"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -43,13 +41,15 @@ func (s Status) report(ctx context.Context, by api.Caller, _ api.None) (status.R
 	if keepsThisBox(s.Circle, by) {
 		return s.Source.FreshReport(ctx)
 	}
+	if s.Circle.IsBoxExcluded() { // such a box shows no circle page
+		return status.Report{}, circle.ErrExcluded
+	}
 	user, err := accountByID(s.Circle, by.Account)
 	if err != nil {
 		return status.Report{}, err
 	}
 	r, err := s.Source.FreshReport(ctx)
-	isKeeper := slices.ContainsFunc(s.Circle.Roster().ActiveBoxes(), func(b roster.Box) bool { return b.KeeperID == by.Account })
-	return r.VisibleTo(by.Translator, user.LoginName, isKeeper), err
+	return r.VisibleTo(by.Translator, user.LoginName, isActiveKeeper(s.Circle, by.Account)), err
 }
 
 func (s Status) listEvents(_ context.Context, by api.Caller, in api.EventsRequest) ([]eventlog.Line, error) {
