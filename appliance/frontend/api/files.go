@@ -11,7 +11,8 @@ import (
 var (
 	// ListSpaces lists the spaces that the caller may open.
 	ListSpaces = Op[None, []Space]{Route: "GET /v1/spaces", Access: User, Modes: WhenReadOnly}
-	// ListSpaceFiles lists a directory of a space or a bucket.
+	// ListSpaceFiles lists a directory of a space or a bucket. In a bucket, a path is a slash and
+	// the key, a directory's path ends with a slash, and a listing has at most 1,000 entries.
 	ListSpaceFiles = Op[SpaceFileRequest, []FileEntry]{Route: "GET /v1/spaces/{space}/tree", Access: User, Modes: WhenReadOnly}
 	// ReadSpaceFile returns the latest version of a file, or its sidecar. If the transfer fails
 	// midway, the body is shorter than its Content-Length, or lacks its last chunk.

@@ -60,7 +60,7 @@ type PastImport struct {
 // PutPhotoRequest has the content of a file as its body.
 type PutPhotoRequest struct {
 	Space string                `json:"-" path:"space"`
-	File  importer.IncomingFile `json:"-" query:"arrival"`
+	File  importer.IncomingFile `json:"-" query:"arrival"` // its size must equal the Content-Length
 	Upload
 }
 
@@ -70,7 +70,7 @@ type PhotoMetadataRequest struct {
 	Upload
 }
 
-// ImportReportRequest has the text of a report as its body.
+// ImportReportRequest has the text of a report, at most 64 MiB, as its body.
 type ImportReportRequest struct {
 	Space string      `json:"-" path:"space"`
 	ID    importer.ID `json:"-" path:"id"`

@@ -99,7 +99,7 @@ func NewVerificationWords(words []pair.VerificationWord) (list []VerificationWor
 // circle.
 type InviteBoxRequest struct {
 	AutoApprove     bool  `json:"waived,omitempty"`  // admit the box without asking anyone
-	LifetimeSeconds int64 `json:"seconds,omitempty"` // ticket lifetime; zero means ten minutes
+	LifetimeSeconds int64 `json:"seconds,omitempty"` // ticket lifetime, at most 30 days; zero means ten minutes
 }
 
 // Ticket is an invitation that lets one box join the circle. It contains the secret with which the

@@ -3,7 +3,8 @@ package api
 import "redhen/appliance/files/rewind"
 
 var (
-	// ListBursts lists the bursts of changes in a folder of a space, newest first.
+	// ListBursts lists the six newest and six largest bursts of changes in a folder, newest first.
+	// To undo one, rewind to a millisecond before its start.
 	ListBursts = Op[PathRequest, []rewind.Burst]{Route: "GET /v1/spaces/{space}/bursts", Access: User, Modes: WhenReadOnly}
 	// DismissBursts ends the notice about a burst of changes in a space.
 	DismissBursts = Op[SpaceRequest, None]{Route: "DELETE /v1/spaces/{space}/bursts", Access: User}

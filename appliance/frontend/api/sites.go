@@ -54,8 +54,10 @@ type SiteRequest struct {
 // PublishRequest has a ZIP or .xdc file as its body. If no user is named, the site's first editor
 // publishes, or the only user of the circle.
 type PublishRequest struct {
-	Site     string               `json:"-" path:"site"`            // its name or title
-	As       string               `json:"-" query:"as" self:"true"` // the login name of the user who acts
+	Site string `json:"-" path:"site"`            // its name or title
+	As   string `json:"-" query:"as" self:"true"` // the login name of the user who acts
+	// Unlinked is private, public or ask. With ask, the request fails with the code unlinked-files if a
+	// new file starts with an underscore and no page refers to it.
 	Unlinked draft.UnlinkedPolicy `json:"-" query:"unlinked"`
 	Upload
 }
@@ -87,7 +89,7 @@ type PublishResult struct {
 type SetAudienceRequest struct {
 	Site     string `json:"-" path:"site"`            // its name or title
 	As       string `json:"-" query:"as" self:"true"` // the login name of the user who acts
-	Audience string `json:"for"`
+	Audience string `json:"for"`                      // one of makers, circle, link and everybody
 }
 
 // PublishFolder is like [PublishSite] for a folder. If something in the folder cannot be

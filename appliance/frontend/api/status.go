@@ -28,5 +28,5 @@ type RenameRequest struct {
 
 // EventsRequest limits the length of the event log.
 type EventsRequest struct {
-	Limit int `json:"-" query:"limit"` // 100 by default
+	Limit int `json:"-" query:"limit"` // 1 to 1,000; any other value means 100
 }

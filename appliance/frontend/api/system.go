@@ -20,11 +20,13 @@ var (
 	GetSystemLog = Op[None, systemlog.Snapshot]{Route: "GET /v1/log", Access: BoxKeeper, Modes: AnyMode}
 	// PreviewRestart describes a restart without performing it.
 	PreviewRestart = Op[None, PowerPreview]{Route: "GET /v1/restart", Access: BoxKeeper, Modes: AnyMode}
-	// Restart restarts the box. It returns before the box has stopped.
+	// Restart restarts the box. It returns before the box has stopped. While an update is on trial,
+	// it fails with the code power-refused.
 	Restart = Op[None, None]{Route: "POST /v1/restart", Access: BoxKeeper, Modes: AnyMode}
 	// PreviewShutdown describes a shutdown without performing it.
 	PreviewShutdown = Op[None, PowerPreview]{Route: "GET /v1/shutdown", Access: BoxKeeper, Modes: AnyMode}
-	// ShutDown turns the box off. It returns before the box has stopped.
+	// ShutDown turns the box off. It returns before the box has stopped. While an update is on trial,
+	// or if the box does not run from an image, it fails with the code power-refused.
 	ShutDown = Op[None, None]{Route: "POST /v1/shutdown", Access: BoxKeeper, NeedsPassword: true, Modes: AnyMode}
 )
 

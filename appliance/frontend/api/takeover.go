@@ -55,5 +55,5 @@ type ChooseSideRequest struct {
 
 // TakeoverPreviewRequest names the houses that may be declared lost.
 type TakeoverPreviewRequest struct {
-	Houses []string `json:"-" query:"house"`
+	Houses []string `json:"-" query:"house"` // the parameter can be repeated
 }

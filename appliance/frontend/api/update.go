@@ -16,7 +16,8 @@ var (
 	GetUpdateStatus = Op[None, UpdateStatus]{Route: "GET /v1/update", Access: BoxKeeper, Monitoring: true, Modes: WhenOutdated}
 	// RequestUpdate installs an update from a URL, pins the release, or postpones updates.
 	RequestUpdate = Op[UpdateRequest, UpdateStatus]{Route: "POST /v1/update", Access: BoxKeeper, Modes: WhenOutdated}
-	// InstallUpdate installs an update file. The response is a sentence in plain text.
+	// InstallUpdate installs an update file. The response is a sentence in plain text, with status
+	// 422 if the update is refused.
 	InstallUpdate = RawOp[UpdateFile]{Route: "PUT /v1/update", Access: BoxKeeper, Modes: WhenOutdated}
 )
 
@@ -39,7 +40,7 @@ type UpdateStatus struct {
 type UpdateRequest struct {
 	FromURL       string `json:"from,omitempty"`  // URL of an update file to install now
 	PinRelease    *bool  `json:"pin,omitempty"`   // whether to refuse updates from other boxes
-	PostponeHours *int   `json:"hours,omitempty"` // refuse updates from other boxes for this long; 0 cancels
+	PostponeHours *int   `json:"hours,omitempty"` // refuse updates from other boxes for this long, at most 90 days; 0 cancels
 }
 
 // UpdateFile has a signed update file as its body.

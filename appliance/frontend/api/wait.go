@@ -3,7 +3,8 @@ package api
 import "time"
 
 // Wait returns when the box has applied and fetched everything that was committed before the call,
-// and has no write, promotion or format upgrade pending.
+// and has no write, promotion or format upgrade pending. It fails with the code wait-timeout if
+// that takes too long.
 var Wait = Op[WaitRequest, None]{Route: "POST /v1/wait", Access: BoxKeeper, NeedsCircle: true}
 
 // CodeWaitTimeout is the error code of a wait that ended before the box was up to date.
