@@ -28,8 +28,8 @@ func isAtLeast(rank, needed string) bool {
 
 // accessRight is a line of testdata/access.txt, which explains the fields.
 type accessRight struct {
-	pattern, rank, declared, self string
-	needsPassword, monitoring     bool
+	pattern, rank, declared, self         string
+	needsPassword, monitoring, isNarrowed bool
 }
 
 // admits reports whether a client may call an operation.
@@ -66,6 +66,8 @@ func readAccessRights(t *testing.T) accessRights {
 				r.needsPassword = true
 			case word == "monitoring":
 				r.monitoring = true
+			case word == "narrowed":
+				r.isNarrowed = true
 			case name == "self":
 				r.self = value
 			case name == "declared":
@@ -209,6 +211,9 @@ func checkOperationRequests(t *testing.T, box *appliancetest.Box, rights accessR
 				}
 				if isAdmitted && method != "GET" && !hasJSON && !strings.Contains(strings.Replace(route, "{"+want.self+"}", "", 1), "{") {
 					continue // the request would be complete, and change the box
+				}
+				if isAdmitted && want.isNarrowed && c.rank != "box-keeper" {
+					isAdmitted = false
 				}
 				got := c.send(method, path, "")
 				if isRefusal(got.StatusCode) == isAdmitted || got.StatusCode == http.StatusInternalServerError {

@@ -58,19 +58,19 @@ func readOpenAPI(t *testing.T) *openAPIDocument {
 // document.
 func (d *openAPIDocument) violations(s *scriptStep, got response) (problems []string) {
 	for _, value := range got.values() {
-		problems = append(problems, d.checkBody(got, value, true)...)
+		problems = append(problems, d.checkBody(got, value)...)
 	}
 	if was := strings.SplitN(s.notes["was"], " ", 4); len(was) == 4 {
 		recorded := response{method: got.method, path: got.path, mediaType: was[1], body: []byte(was[3])}
 		recorded.status, _ = strconv.Atoi(was[0]) // a wrong status fails the comparison with the response
 		for _, shape := range recorded.values() {
-			problems = append(problems, d.checkBody(recorded, shape, false)...) // it lacks the fields of later releases
+			problems = append(problems, d.checkBody(recorded, shape)...)
 		}
 	}
 	return problems
 }
 
-func (d *openAPIDocument) checkBody(r response, value any, needsRequired bool) []string {
+func (d *openAPIDocument) checkBody(r response, value any) []string {
 	described := d.Components.Responses["Error"]
 	if r.status == http.StatusOK {
 		_, pattern := d.routes.Handler(&http.Request{Method: r.method, URL: &url.URL{Path: r.path}})
@@ -78,13 +78,13 @@ func (d *openAPIDocument) checkBody(r response, value any, needsRequired bool) [
 		described = d.Paths[path][strings.ToLower(r.method)].Responses["200"]
 	}
 	if schema := described.Content[r.mediaType].Schema; schema != nil {
-		return d.checkValue("", schema, value, needsRequired)
+		return d.checkValue("", schema, value)
 	}
 	return []string{"openapi.json does not describe this response"}
 }
 
 // checkValue is stricter than JSON Schema: it also reports the fields that the schema lacks.
-func (d *openAPIDocument) checkValue(path string, schema *jsonSchema, value any, needsRequired bool) (problems []string) {
+func (d *openAPIDocument) checkValue(path string, schema *jsonSchema, value any) (problems []string) {
 	if len(schema.AnyOf) > 0 { // a reference or null
 		if schema = schema.AnyOf[0]; value == nil {
 			return nil
@@ -96,19 +96,19 @@ func (d *openAPIDocument) checkValue(path string, schema *jsonSchema, value any,
 	}
 	elements, _ := value.([]any)
 	for _, element := range elements {
-		problems = append(problems, d.checkValue(path, schema.Items, element, needsRequired)...)
+		problems = append(problems, d.checkValue(path, schema.Items, element)...)
 	}
 	fields, isObject := value.(map[string]any)
 	for name, field := range fields {
 		if fieldSchema := schema.Properties[name]; fieldSchema != nil || json.Unmarshal(schema.AdditionalProperties, &fieldSchema) == nil {
-			problems = append(problems, d.checkValue(path+"."+name, fieldSchema, field, needsRequired)...)
+			problems = append(problems, d.checkValue(path+"."+name, fieldSchema, field)...)
 		} else {
 			problems = append(problems, fmt.Sprintf("openapi.json lacks the field %s.%s", path, name))
 		}
 	}
 	for _, name := range schema.Required {
-		if _, ok := fields[name]; !ok && isObject && needsRequired {
-			problems = append(problems, fmt.Sprintf("openapi.json requires the field %s.%s", path, name))
+		if _, ok := fields[name]; !ok && isObject {
+			problems = append(problems, fmt.Sprintf("openapi.json requires the field %s.%s; if it is new, add it to newFields in cmd/redhen", path, name))
 		}
 	}
 	return problems

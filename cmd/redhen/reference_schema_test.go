@@ -87,6 +87,9 @@ func (s schemas) reference(t reflect.Type, inRequest bool) object {
 	return object{"$ref": "#/components/schemas/" + name}
 }
 
+// newFields are always sent, but are not required, because the previous release lacks them.
+var newFields = []string{"BoxQuota.reserve"}
+
 // addFields adds the fields of a struct to its schema.
 func (s schemas) addFields(schema object, t reflect.Type, inRequest bool) {
 	for f := range t.Fields() {
@@ -102,7 +105,7 @@ func (s schemas) addFields(schema object, t reflect.Type, inRequest bool) {
 		if kind := f.Type.Kind(); isAlwaysSent && (kind == reflect.Pointer || kind == reflect.Slice || kind == reflect.Map) {
 			field = nullable(field)
 		}
-		if required, _ := schema["required"].([]string); isAlwaysSent && !inRequest {
+		if required, _ := schema["required"].([]string); isAlwaysSent && !inRequest && !slices.Contains(newFields, t.Name()+"."+name) {
 			schema["required"] = append(required, name)
 		}
 		schema["properties"].(object)[name] = withDescription(field, s.fieldMeaning(t, f))
