@@ -80,7 +80,7 @@ type accessClient struct {
 	login         string
 	account       ident.AccountID
 	rank          string // a name in accessRanks
-	column        string // the credential's column in access.md
+	column        string // the credential's column in docs/reference/access.md
 	credential    api.Credential
 	authorization string
 	browser       *appliancetest.Browser
@@ -129,8 +129,8 @@ func newAccessClients(t *testing.T, box *appliancetest.Box) []accessClient {
 	return clients
 }
 
-// TestAccess_TableCoversAllRoutes compares a box with the hand-written rights in access.md and
-// testdata/access.txt.
+// TestAccess_TableCoversAllRoutes compares a box with the hand-written rights in
+// docs/reference/access.md and testdata/access.txt.
 func TestAccess_TableCoversAllRoutes(t *testing.T) {
 	withWebCircle(t, []string{"anna", "bert"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		t, box := v.t, boxes[0]
@@ -143,6 +143,7 @@ func TestAccess_TableCoversAllRoutes(t *testing.T) {
 			forOthers = selectClients(clients, " with nobody", "robin with app password", "robin with browser session", "bert with browser session")
 		}
 		checkOperationRequests(t, box, rights, forOperations)
+		selectClients(clients, "robin with account password")[0].send("GET", "/v1/spaces/robin/file?path=/before.txt", "").WantStatus(http.StatusOK)
 		checkOtherRequests(t, box, rights, forOthers)
 	})
 }

@@ -46,7 +46,7 @@ import (
 // These indented lines follow a request:
 //
 //	was STATUS TYPE CODE SHAPE    the recorded response; see [response.String]
-//	now STATUS TYPE CODE SHAPE    a corrected result, which compatibility.md must name
+//	now STATUS TYPE CODE SHAPE    a corrected result, listed in docs/reference/compatibility.md
 //	optional FIELD…               fields that depend on the machine or on timing
 const responseScripts = "testdata/responses/"
 

@@ -108,7 +108,7 @@ func declaredRoute(spec ast.Spec) (name, route string) {
 
 func capitalize(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
 
-// accessNames are the names that access.md explains.
+// accessNames are the names that appliance/docs/reference/access.md explains.
 var accessNames = map[api.Access]string{api.AtMachine: "socket", api.BoxKeeper: "box keeper", api.Keeper: "keeper", api.User: "user"}
 
 // routeTables returns a Markdown table for each family of operations.

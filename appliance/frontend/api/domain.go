@@ -13,11 +13,12 @@ var (
 	// GetDomain returns the status of the circle's public domain name. Over the network it omits the
 	// zone, the DNS server, the key name, the email address and the certificate authority.
 	GetDomain = Op[None, DomainStatus]{Route: "GET /v1/domain", Aliases: []string{"GET /v1/name"}, Access: Keeper}
-	// SetDomain sets the circle's public domain name.
+	// SetDomain sets the circle's public domain name. The provider is desec, rfc2136, or none for
+	// manual DNS records.
 	SetDomain = Op[domain.Settings, None]{
 		Route: "PUT /v1/domain", Aliases: []string{"PUT /v1/name"}, Access: Keeper, NeedsPassword: true,
 	}
-	// RemoveDomain removes the circle's public domain name.
+	// RemoveDomain removes the circle's public domain name and ends all former names.
 	RemoveDomain = Op[None, None]{
 		Route: "DELETE /v1/domain", Aliases: []string{"DELETE /v1/name"}, Access: Keeper, NeedsPassword: true,
 	}
