@@ -47,8 +47,8 @@ func testCommands(t *testing.T, commandProgram, boxProgram string) {
 		{command: "export robin " + exported},
 		{command: "name", wantOutput: `"reach"`},
 		{command: "merge"},
-		{command: "keeper", wantOutput: `"anna"`},
-		{command: "lock", wantOutput: `"enabled"`},
+		{command: "keeper list", wantOutput: `"anna"`},
+		{command: "lock status", wantOutput: `"enabled"`},
 		{command: "scrub", wantOutput: `"ended"`},
 		{command: "syslog", wantOutput: "box started"},
 	} {
