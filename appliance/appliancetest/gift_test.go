@@ -208,9 +208,8 @@ func TestCard_CreatesCircleAndResetsPassword(t *testing.T) {
 		w.WaitUntil("mill's diary tells it", time.Minute, func() bool {
 			return strings.Contains(recentEventsText(t, mill), "Ada’s password was reset by someone with physical access to oak at Oak Street.")
 		})
-		if about := oak.BoxInfo(); !about.FirstBoot.IsZero() {
-			t.Errorf("about %+v", about.FirstBoot)
-		}
+		// mill can apply the reset before oak learns that it was committed.
+		w.WaitUntil("oak has finished the reset", time.Minute, func() bool { return oak.BoxInfo().FirstBoot.IsZero() })
 	})
 }
 

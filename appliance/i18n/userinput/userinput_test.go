@@ -3,6 +3,7 @@ package userinput
 import (
 	"errors"
 	"fmt"
+	"path"
 	"strings"
 	"testing"
 	"time"
@@ -12,10 +13,10 @@ import (
 
 func german() *i18n.Translator { return i18n.ForCountry("DE") }
 
-// outcome returns the value, or the code of the refusal.
+// outcome returns the value, or the last part of the refusal's message key.
 func outcome(value any, err error) string {
 	if refusal, ok := errors.AsType[*i18n.Error](err); ok {
-		return refusal.Code()
+		return path.Ext(refusal.Key)[1:]
 	}
 	return fmt.Sprint(value)
 }

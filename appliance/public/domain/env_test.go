@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net"
 	"net/netip"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -343,7 +344,7 @@ func (e *testEnv) expectRecords(host string, want ...netip.Addr) {
 
 func expectErrorCode(t *testing.T, err error, code string) {
 	t.Helper()
-	if e, ok := errors.AsType[*i18n.Error](err); !ok || e.Code() != code || !strings.HasSuffix(e.Error(), "Nothing was changed.") {
+	if e, ok := errors.AsType[*i18n.Error](err); !ok || path.Ext(e.Key) != "."+code || !strings.HasSuffix(e.Error(), "Nothing was changed.") {
 		t.Errorf("got the error %v, want the message for %q", err, code)
 	}
 }

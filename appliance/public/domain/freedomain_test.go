@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"path"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -100,7 +101,7 @@ func TestSignup_CompletesAfterConfirmation(t *testing.T) {
 		{SignupRequest{"the hens", "anna@example.org", "p1", "12H45"}, "no-name"},
 	} {
 		var got *i18n.Error
-		if err := d.StartSignup(t.Context(), c.f); !errors.As(err, &got) || got.Code() != c.want {
+		if err := d.StartSignup(t.Context(), c.f); !errors.As(err, &got) || path.Ext(got.Key) != "."+c.want {
 			t.Errorf("%+v: %v, want %q", c.f, err, c.want)
 		}
 	}
@@ -157,11 +158,11 @@ func TestUseExistingAccount_CreatesToken(t *testing.T) {
 	defer srv.Close()
 	d := newTestEnv(t).newSignupManager(srv.URL)
 	var got *i18n.Error
-	if err := d.UseExistingAccount(t.Context(), "hens", o.email, "wrong"); !errors.As(err, &got) || got.Code() != "login" {
+	if err := d.UseExistingAccount(t.Context(), "hens", o.email, "wrong"); !errors.As(err, &got) || path.Ext(got.Key) != ".login" {
 		t.Errorf("a wrong password: %v", err)
 	}
 	o.requiresTwoFactor = true
-	if err := d.UseExistingAccount(t.Context(), "hens", o.email, "w"); !errors.As(err, &got) || got.Code() != "two-steps" {
+	if err := d.UseExistingAccount(t.Context(), "hens", o.email, "w"); !errors.As(err, &got) || path.Ext(got.Key) != ".two-steps" {
 		t.Errorf("an account with a second proof: %v", err)
 	}
 	o.requiresTwoFactor = false
