@@ -31,6 +31,7 @@ func TestDoctorReport_ExplainsReachability(t *testing.T) {
 			Verdict: domain.VerdictOneHouse, OnlyHouse: "Oak Street",
 			Houses: []domain.HouseReachability{{Name: "Oak Street", IPv4: domain.Check{Result: domain.Reachable, By: "Mill Lane", At: at}}}}},
 		PublicDHT: status.DiscoveryStatus{Description: "A relay passes it on."}, CircleKey: "0a0b",
+		webURL: "http://127.0.0.1:8080",
 		Faults: []status.Fault{{Description: "It rains.", DataLossText: "Nothing is lost.", SelfHealingText: "It will stop.", SuggestedAction: "Wait."}},
 	}
 	var out strings.Builder
