@@ -78,12 +78,15 @@ func TestAudit_TellsUserWhatTheSocketDidInTheirName(t *testing.T) {
 			t.Errorf("events: got %q, want %q", got, want)
 		}
 		ada := b.LoggedInBrowser("ada")
-		ada.Get("/circle/log").WantText("@diary.socket-files", "@diary.socket-access-key").WantNo("bens-bucket", "spy")
+		ada.Get("/circle/log").WantText("@diary.socket-files", "@diary.socket-access-key").WantNo("bens-bucket", "spy", "@diary.logged-late")
 		ada.Get("/me/security").WantText("@audit.none")
 
 		browser := b.LoggedInBrowser("ben")
-		browser.Get("/").WantText("@audit.files", "@audit.export", "@audit.import", "@audit.client-secret", "@audit.access")
-		activity := browser.Get("/me/security").WantText("<b>spy</b>", "spy key", "spy runner", "bens-bucket").WantNo("own phone")
+		browser.Get("/").WantText("@audit.files", "@audit.export", "@audit.import", "@audit.client-secret", "@audit.access", "@audit.several")
+		if links := browser.Get("/").Matches(`href="(/me/security)"`); len(links) != 1 {
+			t.Errorf("the home page has %d cards for the notices, want 1", len(links))
+		}
+		activity := browser.Get("/me/security").WantText("<b>spy</b>", "spy key", "spy runner", "bens-bucket", "(keeper: ").WantNo("own phone", "@audit.all-revoked", "@audit.reset.known")
 		for _, id := range activity.Matches(`name="id" value="([^"]+)"`) {
 			ada.PostForm("/me/security/revoke", "id", id)
 			browser.Get("/me/security").WantHTML(`value="` + id + `"`)
@@ -92,6 +95,8 @@ func TestAudit_TellsUserWhatTheSocketDidInTheirName(t *testing.T) {
 		if user, err := b.Circle().Account("ben"); err != nil || len(user.AppPasswords) != 1 {
 			t.Errorf("after revoking: %d app passwords, %v", len(user.AppPasswords), err)
 		}
+
+		browser.Get("/me/security").WantText("@audit.all-revoked")
 
 		time.Sleep(time.Second)
 		atSocket(t, b, api.AddAppPassword, api.AddAppPasswordRequest{Login: "ben", Label: "unseen"})
@@ -161,6 +166,7 @@ func TestAudit_ListsCredentialsSinceTheFirstReset(t *testing.T) {
 		ben.call("POST /v1/access-keys", `{"label":"spy key"}`).WantStatus(200)
 		must(t, b.Circle().AddPasskey(t.Context(), circlestate.AddPasskey{Account: ben.id, Passkey: circlestate.Passkey{ID: make([]byte, 16), Name: "spy passkey", PublicKey: []byte{1}}}))
 		b.LoggedInBrowser("ben").Get("/me/security").Submit("@audit.dismiss").WantNo("@audit.reset")
+		b.LoggedInBrowser("ben").Get("/me/security").WantText("@audit.reset.known", "@me.password")
 		b.NewBrowser().PostForm("/login", "login", "ben", "password", password).WantText("@audit.reset.warning|n=3", "spy phone")
 
 		time.Sleep(time.Second)
@@ -170,11 +176,12 @@ func TestAudit_ListsCredentialsSinceTheFirstReset(t *testing.T) {
 		must(t, err)
 		browser := b.LoggedInBrowser("ben")
 		browser.Get("/").WantText("@audit.reset", "@audit.helper")
+		browser.Get("/me/security").WantText("@audit.reset.known")
 		changed := browser.PostForm("/me/password", "old-password", password, "password", password+" and geese").WantText("@audit.reset.warning|n=3", "spy passkey")
 		for _, id := range changed.Click("@audit.review").WantNo("own phone").Matches(`name="id" value="([^"]+)"`) {
 			browser.PostForm("/me/security/revoke", "id", id)
 		}
-		browser.Get("/me/security").WantText("@audit.reset.nothing")
+		browser.Get("/me/security").WantText("@audit.reset.nothing").WantNo("@audit.reset.known")
 		if user, err := b.Circle().Account("ben"); err != nil || len(user.AppPasswords) != 1 || len(user.Passkeys) != 0 {
 			t.Errorf("after revoking: %+v, %v", user, err)
 		}
@@ -205,9 +212,11 @@ func TestAudit_DeliversAfterAnOutage(t *testing.T) {
 		oak.Crash()
 		oak.Start()
 		oak.LoggedInBrowser("ben").WaitForText("/", "@audit.files")
+		time.Sleep(2 * time.Minute)
 		mill.Start()
 		hill.Start()
 		env.WaitUntil("the event arrives", 5*time.Minute, func() bool { return len(auditEvents(t, mill)) > 0 })
+		mill.LoggedInBrowser("bert").Get("/circle/log").WantText("@diary.logged-late")
 		mails.setDown(false)
 		env.WaitUntil("the email is sent", 20*time.Minute, func() bool { return len(mails.emailsTo("ben")) > 0 })
 		oak.Destroy()

@@ -101,7 +101,7 @@ func (l *Log) Record(user ident.AccountID, kind Kind, subject string, credential
 	}
 	l.cfg.Logger.Info("acting in a user's name", "account", user, "kind", kind)
 	existing, _ := l.AllCredentials(user) // the record matters more than its details
-	r.User, r.Notice = user, r.Notice.merge(l.newNotice(kind, subject, credentialIDs, existing), existing)
+	r.User, r.Notice = user, r.Notice.merge(l.newNotice(user, kind, subject, credentialIDs, existing), existing)
 	r.NeedsStore, r.NeedsEvent = true, kind != PasswordReset // package circle logs a reset
 	r.NeedsMail = r.NeedsMail || !kind.isRead() || !l.isRecent(r.LastMailAt, readReportInterval)
 	l.outbox[key] = r
@@ -141,11 +141,14 @@ func (l *Log) RecordRead(spaceName string, reader ident.AccountID) {
 	}
 }
 
-func (l *Log) newNotice(kind Kind, subject string, credentialIDs []string, existing []Credential) Notice {
+func (l *Log) newNotice(user ident.AccountID, kind Kind, subject string, credentialIDs []string, existing []Credential) Notice {
 	now := time.UnixMilli(l.cfg.Now().UnixMilli()).UTC() // equal to itself after a round trip through JSON
 	n := Notice{Kind: kind, First: now, Last: now, Places: []Place{l.place()}, CredentialIDs: credentialIDs}
 	if subject != "" {
 		n.Subjects = []string{subject}
+	}
+	if kind == PasswordReset {
+		n.PasswordID = l.PasswordID(user)
 	}
 	for _, c := range existing {
 		if kind == PasswordReset && c.Kind != ShareLink {
@@ -159,7 +162,8 @@ func (l *Log) place() (p Place) {
 	_ = l.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // a record may lack its place
 		box, _ := v.Roster().Box(l.cfg.Box)
 		house, _ := v.Roster().House(box.House)
-		p = Place{box.Name, house.Name}
+		keeper, _ := v.Account(box.KeeperID)
+		p = Place{box.Name, house.Name, cmp.Or(keeper.FullName, keeper.LoginName)}
 		return nil
 	})
 	return p

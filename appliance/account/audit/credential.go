@@ -102,6 +102,16 @@ func spaceCredentials(v circlestate.View, user ident.AccountID) (list []Credenti
 	return list
 }
 
+// PasswordID returns a value that changes whenever the user's password is set.
+func (l *Log) PasswordID(user ident.AccountID) (id string) {
+	_ = l.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // after an error, the ID matches no password
+		account, _ := v.Account(user)
+		id = hashID(account.PasswordRecord)
+		return nil
+	})
+	return id
+}
+
 // hashID returns an ID that no app password can have.
 func hashID(parts ...[]byte) string {
 	return fmt.Sprintf("#%.12x", sha256.Sum256(slices.Concat(parts...)))

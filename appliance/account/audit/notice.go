@@ -47,12 +47,14 @@ type Notice struct {
 	// CredentialIDs lists the credentials that were created. For a PasswordReset, it instead lists
 	// those that existed at the first reset, so that no clock decides which are new.
 	CredentialIDs []string `json:"credentials,omitempty"`
+	PasswordID    string   `json:"password,omitempty"` // of the password that the latest PasswordReset has set
 }
 
-// Place names a box and its house.
+// Place names a box, its house, and its keeper at the time.
 type Place struct {
-	Box   string `json:"box"`
-	House string `json:"house"`
+	Box    string `json:"box"`
+	House  string `json:"house"`
+	Keeper string `json:"keeper,omitempty"`
 }
 
 // Heading says what happened.
@@ -62,7 +64,11 @@ func (n Notice) Heading(tr *i18n.Translator) string { return tr.Translate("audit
 func (n Notice) Details(tr *i18n.Translator, now time.Time) string {
 	var places []string
 	for _, p := range n.Places {
-		places = append(places, tr.FormatBoxAndHouse(p.Box, p.House))
+		place := tr.FormatBoxAndHouse(p.Box, p.House)
+		if p.Keeper != "" {
+			place = tr.Translate("audit.place", "place", place, "keeper", p.Keeper)
+		}
+		places = append(places, place)
 	}
 	key, first, last := "audit.when", FormatTime(tr, n.First, now), FormatTime(tr, n.Last, now)
 	if first != last {
@@ -75,7 +81,7 @@ func (n Notice) Details(tr *i18n.Translator, now time.Time) string {
 	case n.Kind == PasswordReset:
 		return text + " " + tr.Translate("audit.helper", "names", tr.JoinList(n.Subjects))
 	}
-	return text + " " + tr.Translate("audit.subjects", "names", tr.FormatFileNames(n.Subjects, 0))
+	return text + " " + tr.Translate("audit.subjects", "n", len(n.Subjects), "names", tr.FormatFileNames(n.Subjects, 0))
 }
 
 // FormatTime returns the date and the time of day of t, in the time zone of now.
@@ -91,7 +97,8 @@ func (n Notice) merge(later Notice, existing []Credential) Notice {
 		return later
 	}
 	merged := n
-	merged.Last, merged.Places, merged.Subjects = later.Last, appendNew(n.Places, later.Places), appendNew(n.Subjects, later.Subjects)
+	merged.Last, merged.PasswordID = later.Last, later.PasswordID
+	merged.Places, merged.Subjects = appendNew(n.Places, later.Places), appendNew(n.Subjects, later.Subjects)
 	if n.Kind != PasswordReset {
 		merged.CredentialIDs = nil
 		for _, c := range existing {

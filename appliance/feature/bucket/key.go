@@ -94,7 +94,7 @@ func (b Buckets) CreateKey(ctx context.Context, user ident.AccountID, o KeyOptio
 	case errors.Is(err, raftnode.ErrOutdatedBox):
 		return Key{}, space.ErrBoxOutdated
 	case err != nil:
-		return Key{}, err
+		return Key{ID: formatKeyID(user, record.ID)}, err // after a timeout, the key may still be committed
 	}
 	return b.LookupKey(ctx, formatKeyID(user, record.ID))
 }

@@ -78,7 +78,7 @@ func (r Registry) AddRunner(ctx context.Context, user ident.AccountID, name, lab
 		err = invalidInput("service-tokens", "most", circlestate.MaxAppPasswords)
 	}
 	if err != nil {
-		return Runner{}, "", err
+		return Runner{ID: record.ID}, "", err // after a timeout, the token may still be committed
 	}
 	token := secret + "@" + string(r.box)
 	_, runner, err := r.AuthenticateRunner(token)

@@ -123,6 +123,9 @@ func DescribeEvent(tr *i18n.Translator, e circlestate.Event, now time.Time) (Lin
 	pairs := eventMessageArgs(tr, e, now)
 	t := time.UnixMilli(e.Time).In(now.Location())
 	line := Line{Time: t, DayLabel: tr.FormatRelativeDay(t, now), HouseName: e.Attrs["house"], Description: i18n.Capitalize(tr.Translate(key, pairs...))}
+	if strings.HasPrefix(e.Type, "socket-") && t.Sub(parseMillisOr(e.Attrs["since"], t)) > time.Minute {
+		line.Description += " " + tr.Translate("diary.logged-late", pairs...)
+	}
 	if lost := key + ".lost"; tr.HasMessage(lost) {
 		line.DataLossText = tr.Translate(lost, pairs...)
 	}

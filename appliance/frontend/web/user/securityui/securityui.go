@@ -46,10 +46,11 @@ func (p *Pages) Routes() page.Routes {
 }
 
 type pageBody struct {
-	Notices       []noticeView
-	Keepers       string
-	RetentionDays int
-	SeenUntil     int64 // the time of the newest notice that is not dismissed, in Unix milliseconds, or zero
+	Notices          []noticeView
+	Keepers          string
+	RetentionDays    int
+	SeenUntil        int64 // the time of the newest notice that is not dismissed, in Unix milliseconds, or zero
+	HasResetPassword bool  // the password has not been changed since it was reset
 }
 
 type noticeView struct {
@@ -70,6 +71,7 @@ func (p *Pages) handlePage(q *page.Request) error {
 		if err != nil {
 			return err
 		}
+		body.HasResetPassword = body.HasResetPassword || n.Kind == audit.PasswordReset && n.PasswordID == p.Log.PasswordID(q.UserSession.Account)
 		if body.Notices = append(body.Notices, newNoticeView(q, n, credentials)); !n.IsDismissed {
 			body.SeenUntil = max(body.SeenUntil, n.Last.UnixMilli())
 		}
@@ -82,6 +84,8 @@ func newNoticeView(q *page.Request, n audit.Notice, credentials []audit.Credenti
 	adviceKey := "audit." + string(n.Kind) + ".do"
 	if n.Kind == audit.PasswordReset && len(credentials) == 0 {
 		adviceKey = "audit.reset.nothing"
+	} else if len(credentials) == 0 && slices.Contains([]audit.Kind{audit.AppPassword, audit.AccessKey, audit.RunnerToken}, n.Kind) {
+		adviceKey = "audit.all-revoked"
 	}
 	if q.Translator.HasMessage(adviceKey) {
 		view.Advice = q.Translate(adviceKey)
@@ -131,18 +135,20 @@ func (p *Pages) handleRevoke(q *page.Request, f *page.Form) error {
 	return nil
 }
 
-// actionCards returns a card for each notice that the user has not dismissed.
-func (p *Pages) actionCards(q *page.Request, _ status.Report) (list []page.ActionCard) {
+// actionCards returns one card for all notices that the user has not dismissed.
+func (p *Pages) actionCards(q *page.Request, _ status.Report) []page.ActionCard {
 	notices, _ := p.Log.Notices(q.UserSession.Account) // after an error, the next page load asks again
-	for _, n := range notices {
-		if !n.IsDismissed {
-			list = append(list, page.ActionCard{
-				Key: "audit " + string(n.Kind) + " " + n.Last.Format(time.DateOnly), Heading: n.Heading(q.Translator), Text: n.Details(q.Translator, q.Now()),
-				ButtonPath: pagePath, ButtonLabel: q.Translate("audit.review"),
-			})
+	if notices = slices.DeleteFunc(notices, func(n audit.Notice) bool { return n.IsDismissed }); len(notices) == 0 {
+		return nil
+	}
+	heading, text := notices[0].Heading(q.Translator), notices[0].Details(q.Translator, q.Now())
+	if len(notices) > 1 {
+		heading, text = q.Translate("audit.several"), heading+"."
+		for _, n := range notices[1:] {
+			text += " " + n.Heading(q.Translator) + "."
 		}
 	}
-	return list
+	return []page.ActionCard{{Key: "audit " + notices[0].Last.Format(time.DateOnly), Heading: heading, Text: text, ButtonPath: pagePath, ButtonLabel: q.Translate("audit.review")}}
 }
 
 // ResetWarning returns a message that names the credentials which were created since the user's
