@@ -12,6 +12,7 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/circle"
 	"redhen/appliance/circle/circlemerge"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
 	"redhen/provision/testtier"
 )
@@ -63,6 +64,15 @@ func TestRetire_ResumesAfterACrash(t *testing.T) {
 		c.hill.Start()
 		c.WaitUntil("hill has left", 5*time.Minute, func() bool { return c.hill.Circle().HasRetired() && !isActiveMember(t, c.oak, hill) })
 		c.oak.MustHaveFile("carl", "/hen.txt", []byte("his"))
+
+		keeper := api.Caller{Account: mustAccountID(t, c.oak, "carl"), Credential: api.ByPassword}
+		oak, _ := c.oak.Circle().Roster().Box(c.oak.ID())
+		for _, op := range c.hill.Operations().Operations() {
+			if err := c.hill.Operations().Check(t.Context(), api.Caller{Account: oak.KeeperID, Credential: api.ByPassword}, op.Route); err == nil {
+				t.Errorf("the retired box lets a member call %s", op.Route)
+			}
+		}
+		must(t, c.hill.Operations().Check(t.Context(), keeper, api.ShutDown.Route))
 	})
 }
 

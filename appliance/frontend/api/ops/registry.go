@@ -21,6 +21,7 @@ var (
 	ErrNotBoxKeeper = refusal("ops.not-box-keeper", api.CodeForbidden)
 	ErrNotKeeper    = refusal("ops.not-keeper", api.CodeForbidden)
 	ErrOtherUser    = refusal("ops.other-user", api.CodeForbidden)
+	ErrRetired      = refusal("ops.retired", api.CodeForbidden)
 	ErrAppPassword  = refusal("update.app-password", api.CodeForbidden)
 	ErrUnconfirmed  = &i18n.Error{Key: "need.password", StableCode: api.CodeForbidden, Status: http.StatusForbidden, Field: "password"}
 )
@@ -123,6 +124,8 @@ func (r *Registry) checkAccount(by api.Caller, op api.Declaration) error {
 		return ErrAppPassword
 	}
 	switch {
+	case r.cfg.Circle.HasRetired() && !(isBoxKeeper && (op.Access == api.BoxKeeper || op.Monitoring)):
+		return ErrRetired // only the keeper may still monitor and maintain the machine
 	case op.Access == api.BoxKeeper && !isBoxKeeper:
 		return ErrNotBoxKeeper
 	case op.Access == api.Keeper && !isActiveKeeper(r.cfg.Circle, by.Account):
