@@ -47,8 +47,9 @@ func (b *bucketCommands) create() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			as := map[bool]string{true: " --as " + created.OwnerLogin}[b.remote == nil] // over the network, the box knows the caller
 			return b.printResult(created, func(w io.Writer) {
-				fmt.Fprintf(w, "Created the %s bucket %s. To get an access key, run:\n\n    %s bucket key %[2]s --as %[4]s\n", bucketState(created), created.Name, b.program(), created.OwnerLogin)
+				fmt.Fprintf(w, "Created the %s bucket %s. To get an access key, run:\n\n    %s bucket key %[2]s%[4]s\n", bucketState(created), created.Name, b.program(), as)
 			})
 		},
 	}

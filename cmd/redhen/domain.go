@@ -61,9 +61,9 @@ type domainFlags struct {
 
 func (f *domainFlags) addCertificateFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.settings.ACMEContactEmail, "email", "", "contact email address for the certificate authority")
-	cmd.Flags().StringVar(&f.settings.ACMEDirectoryURL, "authority", "", "URL of the certificate authority's ACME directory (default Let's Encrypt)")
-	cmd.Flags().StringVar(&f.rootCAFile, "roots", "", "file with the root certificate of a private certificate authority")
-	cmd.Flags().StringSliceVar(&f.settings.Resolvers, "resolver", nil, "host:port of the DNS resolvers that check whether a record is visible (default this machine's)")
+	cmd.Flags().StringVar(&f.settings.ACMEDirectoryURL, "authority", "", "URL of the certificate authority's ACME directory; only at the box's machine (default Let's Encrypt)")
+	cmd.Flags().StringVar(&f.rootCAFile, "roots", "", "file with the root certificate of a private certificate authority; only at the box's machine")
+	cmd.Flags().StringSliceVar(&f.settings.Resolvers, "resolver", nil, "host:port of the DNS resolvers that check whether a record is visible; only at the box's machine (default this machine's)")
 }
 
 // readRootCAs reads the file that --roots names, if any, into the settings.

@@ -30,6 +30,12 @@ func (a *app) exportCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "export SPACE DIR", Short: "Export a person's files, an album, a site, a bucket or a service's data to a plain folder", Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			var newDirs []string // the folders that the export creates, innermost first
+			for dir := filepath.Clean(args[1]); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+				if _, err := os.Lstat(dir); errors.Is(err, os.ErrNotExist) {
+					newDirs = append(newDirs, dir)
+				}
+			}
 			e, err := newSpaceExporter(a.apiClient(), args[0], args[1])
 			if err != nil {
 				return err
@@ -42,6 +48,11 @@ func (a *app) exportCommand() *cobra.Command {
 				if apiErr, ok := errors.AsType[*api.Error](err); ok && a.remote == nil && apiErr.Code == api.CodeBoxNotRunning {
 					apiErr.Message += "\nTo export from a dead box's disk, do not start a box on that disk. Run one on a copy without network access: " +
 						`see "Get files from a dead box" in the manual (/help/operator/export at any box).`
+				} else if a.remote != nil && isNotFound(err) {
+					apiErr.Message = fmt.Sprintf("Cannot export %q. Over the network, you can export only what is yours or is shared with you. Check the name. Nothing was exported.", args[0])
+				}
+				for _, dir := range newDirs {
+					os.Remove(dir) // fails, as intended, if an interrupted export has written files
 				}
 				return err
 			}

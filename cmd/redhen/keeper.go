@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -106,6 +107,9 @@ func (a *app) keeperCodeCommand() *cobra.Command {
 		Use: "code", Short: "Show the code that the web pages ask a keeper for after a password reset", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := api.GetPresenceCode.Get(cmd.Context(), a.apiClient())
+			if refusal, ok := errors.AsType[*api.Error](err); ok && a.remote != nil {
+				refusal.Message += fmt.Sprintf(" A screen connected to the box shows the code. For other ways, see %s/keepers/word", &a.remote.Origin)
+			}
 			if err != nil {
 				return err
 			}

@@ -65,9 +65,17 @@ func TestAddress_ManagesARealBox(t *testing.T) {
 	redhen(0, ".", anna+"scrub")
 	redhen(1, "Only this box’s keeper", mia+"quota")
 	redhen(1, "someone else’s name", mia+"bucket list --as anna")
-	redhen(1, ".", mia+"export anna stolen")
+	for _, name := range []string{"anna", "nobody"} {
+		redhen(1, "only what is yours or is shared with you", mia+"export "+name+" refused/export")
+	}
+	redhen(1, "someone else’s name", mia+"export anna refused/all/ --all")
+	if _, err := os.Stat("refused"); err == nil {
+		t.Error("a refused export has left a folder")
+	}
+	redhen(1, "screen .*"+web+"/keepers", anna+"keeper code")
+	redhen(1, "redhen domain set", anna+"domain ct-search off")
 
-	hint := redhen(0, `redhen (.*)`, mia+"bucket create eggs")
+	hint := redhen(0, `redhen (.* key eggs)\n`, mia+"bucket create eggs")
 	redhen(0, "AWS_SECRET_ACCESS_KEY=", hint)
 	redhen(0, "Managers +mia", mia+"service create notes")
 
@@ -82,6 +90,8 @@ func TestAddress_ManagesARealBox(t *testing.T) {
 	testkit.Must(t, os.WriteFile("folder/index.md", []byte("# Fresh [eggs](eggs)"), 0o600)) // the link redirects
 	testkit.Must(t, os.CopyFS("folder/eggs", fstest.MapFS{"index.html": {Data: []byte("Twelve")}}))
 	redhen(0, "at "+web+"/~shop", mia+"site shop --from folder")
+	redhen(0, "(?s)Published shop-2.*name shop was already taken", anna+"site shop --from folder")
+	redhen(0, "shop-2 is already up to date", anna+"site shop --from folder")
 	redhen(0, "To view the site without redhen", mia+"export shop site")
 	redhen(0, "Exported", mia+"export mia everything --all")
 

@@ -32,10 +32,11 @@ func (a *app) siteCommand() *cobra.Command {
 	o := &siteCommandArgs{app: a}
 	cmd := &cobra.Command{
 		Use: "site [NAME]", Short: "List the websites, or publish a folder or a ZIP as one", Args: cobra.MaximumNArgs(1),
-		Long: "List the circle's websites. With NAME and --from, publish a folder, a ZIP file, an .xdc app or\n" +
-			"an export, and create the site if it does not exist. A new site is visible to the circle. Hidden\n" +
-			"files such as .git are skipped. Files that start with _ and to which no page refers are named.\n" +
-			"In a terminal, the command asks before it publishes them.",
+		Long: "List the circle's websites, or over the network only those that you can edit. With NAME and\n" +
+			"--from, publish a folder, a ZIP file, an .xdc app or an export, and create the site if it does not\n" +
+			"exist. A new site is visible to the circle. Hidden files such as .git are skipped. Files that start\n" +
+			"with _ and to which no page refers are named. In a terminal, the command asks before it\n" +
+			"publishes them.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.name = strings.Join(args, "")
 			return o.run(cmd.Context())
@@ -152,11 +153,11 @@ func (a *siteCommandArgs) printSites(ctx context.Context) error {
 		return err
 	}
 	if len(all) == 0 && a.name != "" {
-		return &api.Error{Code: "no-site", Message: fmt.Sprintf("The circle has no site %q. Nothing was changed. Create it with --from FOLDER.", a.name)}
+		return &api.Error{Code: "no-site", Message: fmt.Sprintf("Found no site %q that you can edit. Nothing was changed. Create it with --from FOLDER.", a.name)}
 	}
 	return a.printResult(all, func(w io.Writer) {
 		if len(all) == 0 {
-			fmt.Fprintln(w, "The circle has no sites yet. Create one with redhen site NAME --from FOLDER.")
+			fmt.Fprintln(w, "There are no sites that you can edit. Create one with redhen site NAME --from FOLDER.")
 		}
 		table, baseURL := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0), a.webBaseURL(ctx)
 		for _, s := range all {

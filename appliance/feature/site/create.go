@@ -1,6 +1,7 @@
 package site
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -73,13 +74,16 @@ func (s Sites) createRecord(ctx context.Context, user ident.AccountID, opts Crea
 	return s.findActive(byID)
 }
 
+// NameForTitle returns the name that a site with the given title gets unless that name is taken.
+func NameForTitle(title string) string {
+	words := strings.FieldsFunc(translit.LoginName(title), func(r rune) bool { return strings.ContainsRune(".-_", r) })
+	return cmp.Or(strings.Join(words, "-"), "site")
+}
+
 // AvailableNameForTitle returns the name that a site with the given title would get now. For example,
 // "Zoë's Eggs" yields zoes-eggs.
 func (s Sites) AvailableNameForTitle(title string) (name string, err error) {
-	first := strings.Join(strings.FieldsFunc(translit.LoginName(title), func(r rune) bool { return strings.ContainsRune(".-_", r) }), "-")
-	if first == "" {
-		first = "site"
-	}
+	first := NameForTitle(title)
 	err = s.CircleState.ViewCircleState(func(v circlestate.View) error {
 		name = first
 		for n := 2; IsNameUnavailable(v, name); n++ {

@@ -81,7 +81,7 @@ type PublishResult struct {
 	HasFrontPage               bool     `json:"front"`
 	RestoredVisitorRecordCount int      `json:"records,omitempty"` // records of visitor data restored from a site export
 	SkippedFiles               []string `json:"left_out,omitempty"`
-	Warnings                   []string `json:"warnings,omitempty"` // what visitors cannot see or use, in English
+	Warnings                   []string `json:"warnings,omitempty"` // a name that was taken, and what visitors cannot see or use, in English
 	UnlinkedFiles              []string `json:"unlinked,omitempty"` // served files with an underscore to which no page refers
 }
 

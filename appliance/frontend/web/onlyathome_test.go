@@ -25,7 +25,7 @@ func TestOnlyAtHome_RefusesLoginButNotTheSession(t *testing.T) {
 	b.Get(onlyAtHomePath).WantText("@only-at-home.outdated", "Olive").WantNo(`name="turn"`)
 	b.PostForm(onlyAtHomePath, "turn", "on", "password", testPassword).WantText("@only-at-home.outdated", "@only-at-home.off")
 	w.reportLevelFour(2)
-	b.leaveHome().Get(onlyAtHomePath).WantText("@only-at-home.no-passkey", "@only-at-home.here.away")
+	b.leaveHome().Get(onlyAtHomePath).WantText("@only-at-home.no-passkey", "@only-at-home.needs-address", "@only-at-home.here.away")
 	b.PostForm(onlyAtHomePath, "turn", "on").WantStatus(http.StatusUnprocessableEntity)
 	b.PostForm(onlyAtHomePath, "turn", "on", "password", testPassword).WantText("@only-at-home.on.done")
 	b.Get("/me").WantText("@only-at-home.on")

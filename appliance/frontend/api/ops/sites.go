@@ -126,11 +126,15 @@ func (s Sites) publish(ctx context.Context, by api.Caller, in api.PublishRequest
 		}
 		user = found.EditorIDs[0]
 	}
-	return s.applySiteChange(ctx, by.Translator, found, user, func(d draft.Publisher) (draft.Result, error) {
+	result, err := s.applySiteChange(ctx, by.Translator, found, user, func(d draft.Publisher) (draft.Result, error) {
 		src := draft.FromZip(space.WithSizeHint(body, in.Size))
 		src.Unlinked = in.Unlinked
 		return d.PublishSource(ctx, src)
 	})
+	if wanted := site.NameForTitle(in.Site); strings.TrimRight(found.Name, "0123456789") == wanted+"-" {
+		result.Warnings = slices.Insert(result.Warnings, 0, by.Translator.Translate("sites.name-taken", "wanted", wanted, "name", found.Name))
+	}
+	return result, err
 }
 
 func (s Sites) createSite(ctx context.Context, as, title string) (site.Site, error) {
