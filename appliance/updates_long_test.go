@@ -29,7 +29,7 @@ func TestUpdate_UploadedByKeeper(t *testing.T) {
 	if _, err := b.Circle().AddAccount(t.Context(), me.ID, bea); err != nil {
 		t.Fatal(err)
 	}
-	if status, _, text := b.doRequest(t, "PUT", "/update", "", bytes.NewReader(buildUpdateFile(t, 11))); status != 401 || !strings.Contains(text, "Only this box’s keeper can do this") {
+	if status, _, text := b.doRequest(t, "PUT", "/update", "", bytes.NewReader(buildUpdateFile(t, 11))); status != 401 || !strings.Contains(text, "Enter your username and password") {
 		t.Errorf("a stranger: %d %s", status, text)
 	}
 	if status, _, text := b.doRequest(t, "PUT", "/update", testPassword, strings.NewReader("a picture, and no update")); status != 422 {
