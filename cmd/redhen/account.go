@@ -34,11 +34,7 @@ func (a *app) accountAddCommand() *cobra.Command {
 			if n.Password, err = a.readPassword("Password for " + n.Login); err != nil {
 				return err
 			}
-			created, err := api.AddAccount.Call(cmd.Context(), a.apiClient(), n)
-			if err != nil {
-				return err
-			}
-			return a.printResult(created, func(w io.Writer) {
+			return printResponse(cmd.Context(), a, api.AddAccount, n, func(w io.Writer, created api.Account) {
 				fmt.Fprintf(w, "Added account %s, which can log in at every house.\n", created.Login)
 			})
 		},
@@ -51,11 +47,7 @@ func (a *app) accountListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List the accounts", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			list, err := api.ListAccounts.Get(cmd.Context(), a.apiClient())
-			if err != nil {
-				return err
-			}
-			return a.printResult(list, func(w io.Writer) {
+			return printResponse(cmd.Context(), a, api.ListAccounts, api.None{}, func(w io.Writer, list []api.Account) {
 				for _, p := range list {
 					line := p.Login
 					if p.FullName != "" {
@@ -103,10 +95,8 @@ func (a *app) accountRemoveCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "remove LOGIN", Short: "Remove an account and keep its files", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := api.RemoveAccount.Run(cmd.Context(), a.apiClient(), api.RemoveAccountRequest{Login: args[0]}); err != nil {
-				return err
-			}
-			return a.printSuccess("Removed account %s. Its files, albums and album links are kept. Links to its own files, its access keys and its runner tokens no longer work.\n"+
+			err := api.RemoveAccount.Run(cmd.Context(), a.apiClient(), api.RemoveAccountRequest{Login: args[0]})
+			return a.printSuccessIfOK(err, "Removed account %s. Its files, albums and album links are kept. Links to its own files, its access keys and its runner tokens no longer work.\n"+
 				"Its websites, buckets and services pass to another manager. If there is none, keepers choose an owner on the Photos tab.", args[0])
 		},
 	}
@@ -116,11 +106,7 @@ func (a *app) appPasswordAddCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "add LOGIN LABEL", Short: "Create an app password", Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			d, err := api.AddAppPassword.Call(cmd.Context(), a.apiClient(), api.AddAppPasswordRequest{Login: args[0], Label: args[1]})
-			if err != nil {
-				return err
-			}
-			return a.printResult(d, func(w io.Writer) {
+			return printResponse(cmd.Context(), a, api.AddAppPassword, api.AddAppPasswordRequest{Login: args[0], Label: args[1]}, func(w io.Writer, d api.AppPassword) {
 				fmt.Fprintf(w, "Password for %s (ID %s):\n\n    %s\n\nCopy it now. It is not stored and cannot be shown again.\n", d.Label, d.ID, d.Password)
 			})
 		},
@@ -131,11 +117,7 @@ func (a *app) appPasswordListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list LOGIN", Short: "List the app passwords of an account", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			list, err := api.ListAppPasswords.Call(cmd.Context(), a.apiClient(), api.AccountRequest{Login: args[0]})
-			if err != nil {
-				return err
-			}
-			return a.printResult(list, func(w io.Writer) {
+			return printResponse(cmd.Context(), a, api.ListAppPasswords, api.AccountRequest{Login: args[0]}, func(w io.Writer, list []api.AppPassword) {
 				for _, d := range list {
 					fmt.Fprintf(w, "%s  %s, created %s\n", d.ID, d.Label, d.CreatedAt.Format("2 Jan 2006"))
 				}
@@ -148,10 +130,8 @@ func (a *app) appPasswordRemoveCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "remove LOGIN ID", Short: "Revoke an app password", Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := api.RemoveAppPassword.Run(cmd.Context(), a.apiClient(), api.RemoveAppPasswordRequest{Login: args[0], ID: args[1]}); err != nil {
-				return err
-			}
-			return a.printSuccess("App password revoked.")
+			err := api.RemoveAppPassword.Run(cmd.Context(), a.apiClient(), api.RemoveAppPasswordRequest{Login: args[0], ID: args[1]})
+			return a.printSuccessIfOK(err, "App password revoked.")
 		},
 	}
 }

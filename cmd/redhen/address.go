@@ -26,7 +26,7 @@ func (a *app) addressCommand() *cobra.Command {
 				return &usageError{errors.New("either HOST:PORT or --remove is required")}
 			}
 			result, err := api.SetAddress.Call(cmd.Context(), a.apiClient(), req)
-			return a.printSuccessIfOK(err, result.Message)
+			return a.printSuccessIfOK(err, "%s", result.Message)
 		},
 	}
 	cmd.Flags().StringVar(&req.Box, "box", "", "name of the box that has the address, if it is not this box")
@@ -35,11 +35,7 @@ func (a *app) addressCommand() *cobra.Command {
 }
 
 func (a *app) printAddresses(cmd *cobra.Command) error {
-	list, err := api.ListAddresses.Get(cmd.Context(), a.apiClient())
-	if err != nil {
-		return err
-	}
-	return a.printResult(list, func(w io.Writer) {
+	return printResponse(cmd.Context(), a, api.ListAddresses, api.None{}, func(w io.Writer, list []api.BoxAddress) {
 		for _, b := range list {
 			fmt.Fprintf(w, "%s: %s\n", b.Name, cmp.Or(b.Typed, "no address entered here"))
 			if b.Announced != "" {

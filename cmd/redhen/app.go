@@ -160,6 +160,23 @@ func (a *app) printSuccess(format string, args ...any) error {
 	return a.printResult(map[string]string{"done": text}, func(w io.Writer) { fmt.Fprintln(w, text) })
 }
 
+// printSuccessIfOK returns err if it is not nil, and is otherwise like [app.printSuccess].
+func (a *app) printSuccessIfOK(err error, format string, args ...any) error {
+	if err != nil {
+		return err
+	}
+	return a.printSuccess(format, args...)
+}
+
+// printResponse calls an operation and prints its response with [app.printResult].
+func printResponse[In, Out any](ctx context.Context, a *app, op api.Op[In, Out], in In, writeText func(io.Writer, Out)) error {
+	out, err := op.Call(ctx, a.apiClient(), in)
+	if err != nil {
+		return err
+	}
+	return a.printResult(out, func(w io.Writer) { writeText(w, out) })
+}
+
 // maxPasswordBytes limits the length of an input line that contains a password.
 const maxPasswordBytes = 1 << 10
 

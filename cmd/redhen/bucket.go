@@ -73,11 +73,7 @@ func (b *bucketCommands) list() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List all buckets, or those of one user", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			list, err := api.ListBuckets.Call(cmd.Context(), b.apiClient(), api.UserRequest{As: b.login})
-			if err != nil {
-				return err
-			}
-			return b.printResult(list, func(w io.Writer) { printBuckets(w, list) })
+			return printResponse(cmd.Context(), b.app, api.ListBuckets, api.UserRequest{As: b.login}, printBuckets)
 		},
 	}
 }
@@ -105,11 +101,7 @@ func (b *bucketCommands) key() *cobra.Command {
 				return &usageError{errors.New("specify either a bucket name or --all")}
 			}
 			request.As = b.login
-			key, err := api.CreateAccessKey.Call(cmd.Context(), b.apiClient(), request)
-			if err != nil {
-				return err
-			}
-			return b.printResult(key, func(w io.Writer) {
+			return printResponse(cmd.Context(), b.app, api.CreateAccessKey, request, func(w io.Writer, key api.AccessKey) {
 				fmt.Fprintf(w, "# Copy the secret now. It is not shown again.\n# The S3 endpoint is the web address of any box.\nAWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n", key.ID, key.Secret)
 			})
 		},
@@ -124,11 +116,7 @@ func (b *bucketCommands) keys() *cobra.Command {
 	return &cobra.Command{
 		Use: "keys", Short: "List the access keys of a user", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			list, err := api.ListAccessKeys.Call(cmd.Context(), b.apiClient(), api.UserRequest{As: b.login})
-			if err != nil {
-				return err
-			}
-			return b.printResult(list, func(w io.Writer) { printAccessKeys(w, list) })
+			return printResponse(cmd.Context(), b.app, api.ListAccessKeys, api.UserRequest{As: b.login}, printAccessKeys)
 		},
 	}
 }
@@ -149,19 +137,11 @@ func printAccessKeys(w io.Writer, list []api.AccessKey) {
 	}
 }
 
-// report returns err, or prints a success message if err is nil.
-func (b *bucketCommands) report(err error, format string, args ...any) error {
-	if err != nil {
-		return err
-	}
-	return b.printSuccess(format, args...)
-}
-
 func (b *bucketCommands) revoke() *cobra.Command {
 	return &cobra.Command{
 		Use: "revoke KEY-ID", Short: "Revoke an access key", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return b.report(api.RevokeAccessKey.Run(cmd.Context(), b.apiClient(), api.RevokeAccessKeyRequest{ID: args[0], As: b.login}), "Access key revoked.")
+			return b.printSuccessIfOK(api.RevokeAccessKey.Run(cmd.Context(), b.apiClient(), api.RevokeAccessKeyRequest{ID: args[0], As: b.login}), "Access key revoked.")
 		},
 	}
 }
@@ -171,7 +151,7 @@ func (b *bucketCommands) member() *cobra.Command {
 		Use: "member NAME LOGIN ROLE", Short: "Set a user's role in a bucket: none, read, write, manage or owner", Args: cobra.ExactArgs(3),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			err := api.SetBucketRole.Run(cmd.Context(), b.apiClient(), api.BucketMemberRequest{BucketRequest: b.named(args[0]), Login: args[1], Role: args[2]})
-			return b.report(err, "The role of %s in %s is now %q.", args[1], args[0], args[2])
+			return b.printSuccessIfOK(err, "The role of %s in %s is now %q.", args[1], args[0], args[2])
 		},
 	}
 }
@@ -183,7 +163,7 @@ func (b *bucketCommands) protect() *cobra.Command {
 			if args[1] != "on" && args[1] != "off" {
 				return &usageError{errors.New("specify on or off")}
 			}
-			return b.report(api.ProtectBucket.Run(cmd.Context(), b.apiClient(), api.ProtectBucketRequest{BucketRequest: b.named(args[0]), On: args[1] == "on"}), "Protection of %s is %s.", args[0], args[1])
+			return b.printSuccessIfOK(api.ProtectBucket.Run(cmd.Context(), b.apiClient(), api.ProtectBucketRequest{BucketRequest: b.named(args[0]), On: args[1] == "on"}), "Protection of %s is %s.", args[0], args[1])
 		},
 	}
 }
@@ -198,11 +178,7 @@ func (b *bucketCommands) rollback() *cobra.Command {
 			if err != nil {
 				return &usageError{err}
 			}
-			result, err := api.RollBackBucket.Call(cmd.Context(), b.apiClient(), api.RollbackRequest{BucketRequest: b.named(args[0]), To: to})
-			if err != nil {
-				return err
-			}
-			return b.printResult(result, func(w io.Writer) {
+			return printResponse(cmd.Context(), b.app, api.RollBackBucket, api.RollbackRequest{BucketRequest: b.named(args[0]), To: to}, func(w io.Writer, result api.RollbackResult) {
 				fmt.Fprintf(w, "Objects changed: %d. To undo this, run:\n\n    %s bucket rollback %s %s\n", result.ChangedCount, b.program(), args[0], result.UndoTime.Format(time.RFC3339Nano))
 			})
 		},
@@ -213,7 +189,7 @@ func (b *bucketCommands) purgeHistory() *cobra.Command {
 	return &cobra.Command{
 		Use: "purge-history NAME", Short: "Permanently delete the replaced and deleted objects of a bucket", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return b.report(api.PurgeBucketHistory.Run(cmd.Context(), b.apiClient(), b.named(args[0])), "Deleted the history of %s. Its current objects are unchanged.", args[0])
+			return b.printSuccessIfOK(api.PurgeBucketHistory.Run(cmd.Context(), b.apiClient(), b.named(args[0])), "Deleted the history of %s. Its current objects are unchanged.", args[0])
 		},
 	}
 }
@@ -222,7 +198,7 @@ func (b *bucketCommands) remove() *cobra.Command {
 	return &cobra.Command{
 		Use: "remove NAME", Short: "Delete a bucket with its objects", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return b.report(api.DeleteBucket.Run(cmd.Context(), b.apiClient(), b.named(args[0])), "Deleted %s. You can undo this for 30 days with: %s bucket restore %[1]s", args[0], b.program())
+			return b.printSuccessIfOK(api.DeleteBucket.Run(cmd.Context(), b.apiClient(), b.named(args[0])), "Deleted %s. You can undo this for 30 days with: %s bucket restore %[1]s", args[0], b.program())
 		},
 	}
 }
@@ -231,7 +207,7 @@ func (b *bucketCommands) restore() *cobra.Command {
 	return &cobra.Command{
 		Use: "restore NAME", Short: "Restore a bucket that was deleted in the last 30 days", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return b.report(api.RestoreBucket.Run(cmd.Context(), b.apiClient(), b.named(args[0])), "Restored %s.", args[0])
+			return b.printSuccessIfOK(api.RestoreBucket.Run(cmd.Context(), b.apiClient(), b.named(args[0])), "Restored %s.", args[0])
 		},
 	}
 }

@@ -22,10 +22,8 @@ func (a *app) createCommand() *cobra.Command {
 			if f.KeeperCredentials, err = a.promptKeeper(f.KeeperCredentials.Login); err != nil {
 				return err
 			}
-			if err := api.CreateCircle.Run(cmd.Context(), a.apiClient(), f); err != nil {
-				return err
-			}
-			return a.printSuccess("Created circle %s with box %s at %s. %s can now log in. Invite a second house with: redhen invite box", f.CircleName, f.BoxName, f.HouseName, f.KeeperCredentials.Login)
+			err = api.CreateCircle.Run(cmd.Context(), a.apiClient(), f)
+			return a.printSuccessIfOK(err, "Created circle %s with box %s at %s. %s can now log in. Invite a second house with: redhen invite box", f.CircleName, f.BoxName, f.HouseName, f.KeeperCredentials.Login)
 		},
 	}
 	cmd.Flags().StringVar(&f.CircleName, "circle", "", "name of the circle")

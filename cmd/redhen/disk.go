@@ -19,11 +19,7 @@ func (a *app) diskCommand() *cobra.Command {
 			"box keeps serving while it copies, and then restarts automatically.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if showsStatus {
-				s, err := api.GetDataDiskStatus.Get(cmd.Context(), a.apiClient())
-				if err != nil {
-					return err
-				}
-				return a.printResult(s, func(w io.Writer) { printDiskStatus(w, s) })
+				return printResponse(cmd.Context(), a, api.GetDataDiskStatus, api.None{}, printDiskStatus)
 			}
 			list, err := api.ListDataDisks.Get(cmd.Context(), a.apiClient())
 			if err != nil {

@@ -14,10 +14,8 @@ func (a *app) dismissCommand() *cobra.Command {
 			"removed. NAME is a username or the name of a space, and the command covers all spaces of that owner.\n" +
 			"Nothing is deleted. If the box returns, its changes are still backed up.",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := api.DismissStrandedWrites.Run(cmd.Context(), a.apiClient(), api.StrandedWritesRequest{Space: args[0]}); err != nil {
-				return err
-			}
-			return a.printSuccess("Dismissed the warning in all houses.")
+			err := api.DismissStrandedWrites.Run(cmd.Context(), a.apiClient(), api.StrandedWritesRequest{Space: args[0]})
+			return a.printSuccessIfOK(err, "Dismissed the warning in all houses.")
 		},
 	}
 }

@@ -17,11 +17,7 @@ func (a *app) changeDirectories(ctx context.Context, change api.DirectorySetting
 	if err := api.ChangeDirectories.Run(ctx, a.apiClient(), change); err != nil {
 		return err
 	}
-	all, err := api.ListDirectories.Get(ctx, a.apiClient())
-	if err != nil {
-		return err
-	}
-	return a.printResult(all, func(w io.Writer) { printDirectories(w, all) })
+	return printResponse(ctx, a, api.ListDirectories, api.None{}, printDirectories)
 }
 
 // printDirectories prints what the box has seen of each public directory.

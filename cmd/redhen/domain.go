@@ -17,21 +17,15 @@ func (a *app) domainCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "domain", Aliases: []string{"name"}, Short: "Show or set the circle's public domain name", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			n, err := api.GetDomain.Get(cmd.Context(), a.apiClient())
-			if err != nil {
-				return err
-			}
-			return a.printResult(n, func(w io.Writer) { a.printDomainStatus(w, n) })
+			return printResponse(cmd.Context(), a, api.GetDomain, api.None{}, a.printDomainStatus)
 		},
 	}
 	cmd.AddCommand(a.routerTestCommand(), a.domainSetCommand(), a.acceptRelayCommand(), a.leaveRelayCommand(), a.endFormerNameCommand(), a.ctSearchCommand())
 	cmd.AddCommand(&cobra.Command{
 		Use: "remove", Short: "Remove the public name; its records at the DNS provider stay", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := api.RemoveDomain.Run(cmd.Context(), a.apiClient(), api.None{}); err != nil {
-				return err
-			}
-			return a.printSuccess("Removed the circle's public name. Local access is unaffected. Delete any remaining DNS records at the provider.")
+			err := api.RemoveDomain.Run(cmd.Context(), a.apiClient(), api.None{})
+			return a.printSuccessIfOK(err, "Removed the circle's public name. Local access is unaffected. Delete any remaining DNS records at the provider.")
 		},
 	}, &cobra.Command{
 		Use: "visitors on|off", Short: "Set whether this box serves internet visitors itself or only forwards them to other houses", Args: cobra.ExactArgs(1),
@@ -209,10 +203,8 @@ func (a *app) leaveRelayCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "leave RELAY", Short: "Stop using a relay whose invitation the circle accepted", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := api.LeaveRelay.Run(cmd.Context(), a.apiClient(), api.NameRequest{Name: args[0]}); err != nil {
-				return err
-			}
-			return a.printSuccess("The circle no longer uses the relay %s.", args[0])
+			err := api.LeaveRelay.Run(cmd.Context(), a.apiClient(), api.NameRequest{Name: args[0]})
+			return a.printSuccessIfOK(err, "The circle no longer uses the relay %s.", args[0])
 		},
 	}
 }
@@ -221,10 +213,8 @@ func (a *app) endFormerNameCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "end NAME", Short: "Stop serving a former name, and log out the apps that still use it", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := api.RemoveFormerName.Run(cmd.Context(), a.apiClient(), api.NameRequest{Name: args[0]}); err != nil {
-				return err
-			}
-			return a.printSuccess("Ended the former name %s. Apps that still used it must be connected again.", args[0])
+			err := api.RemoveFormerName.Run(cmd.Context(), a.apiClient(), api.NameRequest{Name: args[0]})
+			return a.printSuccessIfOK(err, "Ended the former name %s. Apps that still used it must be connected again.", args[0])
 		},
 	}
 }
@@ -239,10 +229,8 @@ func (a *app) ctSearchCommand() *cobra.Command {
 			if args[0] == "default" {
 				request.CTSearch = ""
 			}
-			if err := api.SetCTSearch.Run(cmd.Context(), a.apiClient(), request); err != nil {
-				return err
-			}
-			return a.printSuccess("Set the Certificate Transparency search to %s.", args[0])
+			err := api.SetCTSearch.Run(cmd.Context(), a.apiClient(), request)
+			return a.printSuccessIfOK(err, "Set the Certificate Transparency search to %s.", args[0])
 		},
 	}
 }

@@ -93,11 +93,7 @@ func (a *app) printDrillReport(r api.DrillReport) error {
 }
 
 func (a *app) printLastDrill(ctx context.Context) error {
-	r, err := api.GetDrillReport.Get(ctx, a.apiClient())
-	if err != nil {
-		return err
-	}
-	return a.printResult(r, func(w io.Writer) {
+	return printResponse(ctx, a, api.GetDrillReport, api.None{}, func(w io.Writer, r api.DrillReport) {
 		fmt.Fprintf(w, "%s, started by %s\n", r.StartedAt.Format("2 Jan 2006 15:04"), r.KeeperName)
 		for _, p := range r.BoxResults {
 			fmt.Fprintln(w, formatDrillBoxResult(p))

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/eventlog"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -19,11 +20,7 @@ func (a *app) eventLogCommand() *cobra.Command {
 			if limit < 1 || limit > circlestate.MaxEvents {
 				limit = circlestate.MaxEvents // the log holds no more
 			}
-			events, err := api.ListEvents.Call(cmd.Context(), a.apiClient(), api.EventsRequest{Limit: limit})
-			if err != nil {
-				return err
-			}
-			return a.printResult(events, func(w io.Writer) {
+			return printResponse(cmd.Context(), a, api.ListEvents, api.EventsRequest{Limit: limit}, func(w io.Writer, events []eventlog.Line) {
 				for _, l := range events {
 					fmt.Fprintf(w, "%s %s  %s %s\n", l.DayLabel, l.Time.Format("15:04"), l.Description, l.DataLossText)
 				}

@@ -85,11 +85,7 @@ func (a *app) giftCommand() *cobra.Command {
 }
 
 func (a *app) printGiftCheck(cmd *cobra.Command, keeperShare int) error {
-	check, err := api.CheckGift.Call(cmd.Context(), a.apiClient(), api.CheckGiftRequest{KeeperShare: strconv.Itoa(keeperShare)})
-	if err != nil {
-		return err
-	}
-	return a.printResult(check, func(w io.Writer) { fmt.Fprintln(w, check.Disk.Message) })
+	return printResponse(cmd.Context(), a, api.CheckGift, api.CheckGiftRequest{KeeperShare: strconv.Itoa(keeperShare)}, func(w io.Writer, check api.GiftCheck) { fmt.Fprintln(w, check.Disk.Message) })
 }
 
 func (a *app) createGift(cmd *cobra.Command, f giftFlags, keeperShare int) error {
@@ -153,11 +149,7 @@ func (a *app) listSDCardsCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "cards", Short: "List the SD cards that redhen gift could write", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			list, err := api.ListSDCards.Get(cmd.Context(), a.apiClient())
-			if err != nil {
-				return err
-			}
-			return a.printResult(list, func(w io.Writer) {
+			return printResponse(cmd.Context(), a, api.ListSDCards, api.None{}, func(w io.Writer, list []api.SDCardTarget) {
 				for _, c := range list {
 					fmt.Fprintf(w, "%s: %s\n", c.Device, c.Description)
 				}

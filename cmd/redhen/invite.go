@@ -24,20 +24,14 @@ func (a *app) inviteCommand() *cobra.Command {
 			ctx, box := cmd.Context(), a.apiClient()
 			switch {
 			case approve != "":
-				if err := api.ApproveBox.Run(ctx, box, api.PendingBoxRequest{Box: approve}); err != nil {
-					return err
-				}
-				return a.printSuccess("%s has joined the circle.", approve)
+				err := api.ApproveBox.Run(ctx, box, api.PendingBoxRequest{Box: approve})
+				return a.printSuccessIfOK(err, "%s has joined the circle.", approve)
 			case reject != "":
-				if err := api.RejectBox.Run(ctx, box, api.PendingBoxRequest{Box: reject}); err != nil {
-					return err
-				}
-				return a.printSuccess("Rejected %s. Unless it is a gift, its ticket no longer works. Create a new one with redhen invite box.", reject)
+				err := api.RejectBox.Run(ctx, box, api.PendingBoxRequest{Box: reject})
+				return a.printSuccessIfOK(err, "Rejected %s. Unless it is a gift, its ticket no longer works. Create a new one with redhen invite box.", reject)
 			case revoke != "":
-				if err := api.RevokeTicket.Run(ctx, box, api.TicketRequest{Ticket: revoke}); err != nil {
-					return err
-				}
-				return a.printSuccess("Invitation revoked.")
+				err := api.RevokeTicket.Run(ctx, box, api.TicketRequest{Ticket: revoke})
+				return a.printSuccessIfOK(err, "Invitation revoked.")
 			case pending:
 				return a.printPendingInvites(ctx)
 			}
@@ -60,11 +54,7 @@ func (a *app) inviteBoxCommand() *cobra.Command {
 		Use: "box", Short: "Create a ticket, which is an invitation for one box", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			request.LifetimeSeconds = int64(math.Ceil(validFor.Seconds())) // rounds up, because zero means ten minutes
-			t, err := api.InviteBox.Call(cmd.Context(), a.apiClient(), request)
-			if err != nil {
-				return err
-			}
-			return a.printResult(t, func(w io.Writer) { a.printTicket(w, t, request.AutoApprove) })
+			return printResponse(cmd.Context(), a, api.InviteBox, request, func(w io.Writer, t api.Ticket) { a.printTicket(w, t, request.AutoApprove) })
 		},
 	}
 	cmd.Flags().BoolVar(&request.AutoApprove, "waived", false, "admit the box without approval, for scripts and gifts")
@@ -96,11 +86,7 @@ func (a *app) inviteAccountCommand() *cobra.Command {
 		Use: "account NAME", Short: "Invite a person who needs no box", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			request := api.InviteUserRequest{FullName: args[0]} // no login name is given here; the sign-up page suggests an unused one
-			inv, err := api.InviteUser.Call(cmd.Context(), a.apiClient(), request)
-			if err != nil {
-				return err
-			}
-			return a.printResult(inv, func(w io.Writer) {
+			return printResponse(cmd.Context(), a, api.InviteUser, request, func(w io.Writer, inv api.UserInvitation) {
 				fmt.Fprintf(w, "%s can create an account at this link, or at the same path on any other box in the circle:\n\n    %s/welcome/%s\n\nValid for one person until %s.\n",
 					args[0], a.webBaseURL(cmd.Context()), inv.Code, inv.Expires.Format("15:04 on 2 January"))
 			})

@@ -74,11 +74,7 @@ func (a *app) keeperListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List the keepers, whether they can sign, and pending requests", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			s, err := api.ListKeepers.Get(cmd.Context(), a.apiClient())
-			if err != nil {
-				return err
-			}
-			return a.printResult(s, func(w io.Writer) { printKeepers(w, s) })
+			return printResponse(cmd.Context(), a, api.ListKeepers, api.None{}, printKeepers)
 		},
 	}
 }

@@ -88,11 +88,7 @@ func (a *app) lockStatusCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "status", Short: "Show which boxes are protected, and which wait for approval", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			s, err := api.GetLockStatus.Get(cmd.Context(), a.apiClient())
-			if err != nil {
-				return err
-			}
-			return a.printResult(s, func(w io.Writer) {
+			return printResponse(cmd.Context(), a, api.GetLockStatus, api.None{}, func(w io.Writer, s api.LockStatus) {
 				for _, b := range s.Boxes {
 					fmt.Fprintf(w, "%s\n  %s\n", b.Name, b.Message)
 					if b.Percent > 0 {

@@ -63,14 +63,6 @@ func (a *app) mergeCommand() *cobra.Command {
 	return cmd
 }
 
-// printSuccessIfOK returns err if it is not nil, and otherwise prints text as the command's result.
-func (a *app) printSuccessIfOK(err error, text string) error {
-	if err != nil {
-		return err
-	}
-	return a.printSuccess("%s", text)
-}
-
 // proposeMerge prints a preview of the merge. If a keeper is named, it also asks the other circle
 // for the merge.
 func (a *app) proposeMerge(ctx context.Context, m api.MergeRequest) error {
@@ -103,7 +95,7 @@ func (a *app) signMerge(ctx context.Context, preview circlemerge.PreviewText, m 
 	if m.Password, err = a.readPasswordOf(m.KeeperLogin); err != nil {
 		return err
 	}
-	return a.printSuccessIfOK(api.SignMerge.Run(ctx, a.apiClient(), m), doneMessage)
+	return a.printSuccessIfOK(api.SignMerge.Run(ctx, a.apiClient(), m), "%s", doneMessage)
 }
 
 func printMergePreview(w io.Writer, b circlemerge.PreviewText) {
@@ -111,11 +103,7 @@ func printMergePreview(w io.Writer, b circlemerge.PreviewText) {
 }
 
 func (a *app) printMergeStatus(ctx context.Context) error {
-	m, err := api.GetMergeStatus.Get(ctx, a.apiClient())
-	if err != nil {
-		return err
-	}
-	return a.printResult(m, func(w io.Writer) {
+	return printResponse(ctx, a, api.GetMergeStatus, api.None{}, func(w io.Writer, m api.MergeStatus) {
 		if len(m.Messages)+len(m.Applicants) == 0 {
 			fmt.Fprintln(w, "No merge has been requested. See redhen merge --help.")
 		}

@@ -24,10 +24,8 @@ func (a *app) renameCommand() *cobra.Command {
 			if messages == nil {
 				return &usageError{fmt.Errorf("--house NAME or --box NAME is required")}
 			}
-			if err := api.Rename.Run(cmd.Context(), a.apiClient(), to); err != nil {
-				return err
-			}
-			return a.printSuccess("%s", strings.Join(messages, " "))
+			err := api.Rename.Run(cmd.Context(), a.apiClient(), to)
+			return a.printSuccessIfOK(err, "%s", strings.Join(messages, " "))
 		},
 	}
 	cmd.Flags().StringVar(&to.HouseName, "house", "", "new name of this box's house")

@@ -28,7 +28,7 @@ func (a *app) markRestoredCommand() *cobra.Command {
 					err = restore.MarkRestoredOffline(a.stateDir)
 				}
 			}
-			return a.printSuccessIfOK(err, i18n.English().Translate("restored.done"))
+			return a.printSuccessIfOK(err, "%s", i18n.English().Translate("restored.done"))
 		},
 	}
 }

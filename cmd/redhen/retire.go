@@ -21,10 +21,8 @@ func (a *app) retireCommand() *cobra.Command {
 			"stay.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if cancel {
-				if err := api.CancelRetire.Run(cmd.Context(), a.apiClient(), api.None{}); err != nil {
-					return err
-				}
-				return a.printSuccess("Cancelled. This box stays in the circle.")
+				err := api.CancelRetire.Run(cmd.Context(), a.apiClient(), api.None{})
+				return a.printSuccessIfOK(err, "Cancelled. This box stays in the circle.")
 			}
 			if request.TypedBoxName == "" {
 				return &usageError{fmt.Errorf("--confirm NAME is required: the name of this box, which will leave the circle permanently")}
@@ -46,10 +44,7 @@ func (a *app) retireCommand() *cobra.Command {
 					fmt.Fprintln(a.stdout, formatRetireProgress(r))
 				}
 			})
-			if err != nil {
-				return err
-			}
-			return a.printSuccess("%s has left the circle. All its data is in other houses. You can turn it off, or reset it on its web page.", request.TypedBoxName)
+			return a.printSuccessIfOK(err, "%s has left the circle. All its data is in other houses. You can turn it off, or reset it on its web page.", request.TypedBoxName)
 		},
 	}
 	cmd.Flags().StringVar(&request.TypedBoxName, "confirm", "", "name of this box, as confirmation")

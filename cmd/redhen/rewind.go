@@ -56,10 +56,8 @@ func (c *rewindCommand) run(ctx context.Context, space string, timeWords []strin
 	case err != nil:
 		return err
 	case c.dismiss:
-		if err := api.DismissBursts.Run(ctx, c.apiClient(), api.SpaceRequest{Space: c.space}); err != nil {
-			return err
-		}
-		return c.printSuccess("Dismissed the notice. No file was changed.")
+		err := api.DismissBursts.Run(ctx, c.apiClient(), api.SpaceRequest{Space: c.space})
+		return c.printSuccessIfOK(err, "Dismissed the notice. No file was changed.")
 	case len(timeWords) == 0:
 		return c.listBursts(ctx)
 	}
@@ -106,11 +104,7 @@ func (c *rewindCommand) selectSpace(ctx context.Context, name string) error {
 }
 
 func (c *rewindCommand) listBursts(ctx context.Context) error {
-	bursts, err := api.ListBursts.Call(ctx, c.apiClient(), api.PathRequest{Space: c.space, Path: c.request.Path})
-	if err != nil {
-		return err
-	}
-	return c.printResult(bursts, func(w io.Writer) {
+	return printResponse(ctx, c.app, api.ListBursts, api.PathRequest{Space: c.space, Path: c.request.Path}, func(w io.Writer, bursts []rewind.Burst) {
 		if len(bursts) == 0 {
 			fmt.Fprintln(w, "No file was overwritten, renamed or deleted in the last 30 days.")
 			return

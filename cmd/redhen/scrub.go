@@ -31,10 +31,8 @@ func (a *app) unsentWritesCommand() *cobra.Command {
 			case !discard:
 				return a.printResult(found, func(w io.Writer) { fmt.Fprintf(w, "%s\nThen: %s unsent --give-up\n", found.Message, a.program()) })
 			}
-			if err := api.DiscardCorruptJournals.Run(cmd.Context(), a.apiClient(), api.None{}); err != nil {
-				return err
-			}
-			return a.printSuccess("Discarded the corrupt journals. The box will delete unused data again.")
+			err = api.DiscardCorruptJournals.Run(cmd.Context(), a.apiClient(), api.None{})
+			return a.printSuccessIfOK(err, "Discarded the corrupt journals. The box will delete unused data again.")
 		},
 	}
 	cmd.Flags().BoolVar(&discard, "give-up", false, "delete the corrupt journals; their unreadable changes are lost")

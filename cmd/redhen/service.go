@@ -54,11 +54,7 @@ func (a *app) serviceListCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List the services and their runners", Args: cobra.NoArgs}
 	as := cmd.Flags().String("as", "", "list only the services that this user manages")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		list, err := api.ListServices.Call(cmd.Context(), a.apiClient(), api.UserRequest{As: *as})
-		if err != nil {
-			return err
-		}
-		return a.printResult(list, func(w io.Writer) {
+		return printResponse(cmd.Context(), a, api.ListServices, api.UserRequest{As: *as}, func(w io.Writer, list []service.Overview) {
 			if len(list) == 0 {
 				fmt.Fprintln(w, "There are no services. Create one with redhen service create NAME --as LOGIN.")
 			}
@@ -106,46 +102,32 @@ func (a *app) serviceTokenCommand() *cobra.Command {
 	var r api.RunnerTokenRequest
 	cmd := managerCommand("token NAME", "Print a new token with which a runner connects to this box", func(ctx context.Context, as string, args []string) error {
 		r.Service, r.As = args[0], as
-		token, err := api.AddRunnerToken.Call(ctx, a.apiClient(), r)
-		if err != nil {
-			return err
-		}
-		return a.printResult(token, func(w io.Writer) { fmt.Fprintln(w, token.Token) })
+		return printResponse(ctx, a, api.AddRunnerToken, r, func(w io.Writer, token api.RunnerToken) { fmt.Fprintln(w, token.Token) })
 	})
 	cmd.Flags().StringVar(&r.Label, "label", "", "name of the runner's machine")
 	return cmd
 }
 
 func (a *app) resetClientSecret(ctx context.Context, as string, args []string) error {
-	c, err := api.ResetClientSecret.Call(ctx, a.apiClient(), api.ServiceRequest{Service: args[0], As: as})
-	if err != nil {
-		return err
-	}
-	return a.printResult(c, func(w io.Writer) {
+	return printResponse(ctx, a, api.ResetClientSecret, api.ServiceRequest{Service: args[0], As: as}, func(w io.Writer, c api.ServiceClient) {
 		fmt.Fprintf(w, "Issuer:        %s\nClient ID:     %s\nClient secret: %s\n", cmp.Or(c.Issuer, noIssuerText), c.ClientID, c.ClientSecret)
 		fmt.Fprintln(w, "The secret is shown only once.")
 	})
 }
 
 func (a *app) revokeRunnerToken(ctx context.Context, as string, args []string) error {
-	if err := api.RevokeRunnerToken.Run(ctx, a.apiClient(), api.RevokeRunnerTokenRequest{Service: args[0], As: as, ID: args[1]}); err != nil {
-		return err
-	}
-	return a.printSuccess("Revoked the token %s.", args[1])
+	err := api.RevokeRunnerToken.Run(ctx, a.apiClient(), api.RevokeRunnerTokenRequest{Service: args[0], As: as, ID: args[1]})
+	return a.printSuccessIfOK(err, "Revoked the token %s.", args[1])
 }
 
 func (a *app) removeService(ctx context.Context, as string, args []string) error {
-	if err := api.RemoveService.Run(ctx, a.apiClient(), api.ServiceRequest{Service: args[0], As: as}); err != nil {
-		return err
-	}
-	return a.printSuccess("Removed %s. You can undo this for 30 days with redhen service restore.", args[0])
+	err := api.RemoveService.Run(ctx, a.apiClient(), api.ServiceRequest{Service: args[0], As: as})
+	return a.printSuccessIfOK(err, "Removed %s. You can undo this for 30 days with redhen service restore.", args[0])
 }
 
 func (a *app) restoreService(ctx context.Context, as string, args []string) error {
-	if err := api.RestoreService.Run(ctx, a.apiClient(), api.ServiceRequest{Service: args[0], As: as}); err != nil {
-		return err
-	}
-	return a.printSuccess("Restored %s. Start its runners again.", args[0])
+	err := api.RestoreService.Run(ctx, a.apiClient(), api.ServiceRequest{Service: args[0], As: as})
+	return a.printSuccessIfOK(err, "Restored %s. Start its runners again.", args[0])
 }
 
 // printService prints the result of a request that returns a service.

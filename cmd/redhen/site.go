@@ -64,11 +64,7 @@ func (a *siteCommandArgs) run(ctx context.Context) error {
 	case !changesContent && a.audience == "":
 		return a.printSites(ctx)
 	case !changesContent:
-		site, err := api.SetSiteAudience.Call(ctx, a.apiClient(), api.SetAudienceRequest{Site: a.name, As: a.creatorLogin, Audience: a.audience})
-		if err != nil {
-			return err
-		}
-		return a.printResult(site, func(w io.Writer) { a.printAudienceAndURL(ctx, w, site) })
+		return printResponse(ctx, a.app, api.SetSiteAudience, api.SetAudienceRequest{Site: a.name, As: a.creatorLogin, Audience: a.audience}, func(w io.Writer, site api.Site) { a.printAudienceAndURL(ctx, w, site) })
 	}
 	result, err := a.applyChanges(ctx)
 	if err != nil {

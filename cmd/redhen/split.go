@@ -29,15 +29,11 @@ func (a *app) splitCommand() *cobra.Command {
 			p.LeavingBoxes, p.KeeperLogin = args, account.NormalizeLoginName(p.KeeperLogin)
 			switch ctx := cmd.Context(); {
 			case withdraw:
-				if err := api.WithdrawSplit.Run(ctx, a.apiClient(), p); err != nil {
-					return err
-				}
-				return a.printSuccess("Your signature was withdrawn. The circle stays together.")
+				err := api.WithdrawSplit.Run(ctx, a.apiClient(), p)
+				return a.printSuccessIfOK(err, "Your signature was withdrawn. The circle stays together.")
 			case copyFirst:
-				if err := api.CopyBeforeSplit.Run(ctx, a.apiClient(), p); err != nil {
-					return err
-				}
-				return a.printSuccess("Copying files. Run the same command with --look to check whether both sides have everything.")
+				err := api.CopyBeforeSplit.Run(ctx, a.apiClient(), p)
+				return a.printSuccessIfOK(err, "Copying files. Run the same command with --look to check whether both sides have everything.")
 			default:
 				return a.splitCircle(ctx, p, previewOnly)
 			}

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/term"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/systemlog"
 )
 
 // withLoginFlag adds --keeper to a command that signs nothing, as an older way to log in.
@@ -29,11 +30,7 @@ func (a *app) systemLogCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "syslog", Short: "Show a box's recent technical messages and kernel warnings", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			log, err := api.GetSystemLog.Get(cmd.Context(), a.apiClient())
-			if err != nil {
-				return err
-			}
-			return a.printResult(log, func(w io.Writer) { io.WriteString(w, log.Text()) })
+			return printResponse(cmd.Context(), a, api.GetSystemLog, api.None{}, func(w io.Writer, log systemlog.Snapshot) { io.WriteString(w, log.Text()) })
 		},
 	}
 	return a.withLoginFlag(cmd)
@@ -61,10 +58,8 @@ func (a *app) powerCommand(use string, describe api.Op[api.None, api.PowerPrevie
 			if !confirmed && !a.askToContinue() {
 				return errors.New("not confirmed, so nothing was changed; add --yes to confirm")
 			}
-			if err := perform.Run(cmd.Context(), a.apiClient(), api.None{}); err != nil {
-				return err
-			}
-			return a.printSuccess("%s", done)
+			err = perform.Run(cmd.Context(), a.apiClient(), api.None{})
+			return a.printSuccessIfOK(err, "%s", done)
 		},
 	}
 	cmd.Flags().BoolVar(&confirmed, "yes", false, "do not ask for confirmation")

@@ -58,10 +58,8 @@ func (a *app) takeoverCommand() *cobra.Command {
 				return err
 			}
 			if houseToKeep != "" {
-				if err := api.ChooseSide.Run(cmd.Context(), a.apiClient(), api.ChooseSideRequest{HouseName: houseToKeep, KeeperLogin: request.KeeperLogin, Password: request.Password}); err != nil {
-					return err
-				}
-				return a.printSuccess("The circle continues from the side of %s. The other side's writes are merged when the two sides connect. Check the progress with redhen status.", houseToKeep)
+				err := api.ChooseSide.Run(cmd.Context(), a.apiClient(), api.ChooseSideRequest{HouseName: houseToKeep, KeeperLogin: request.KeeperLogin, Password: request.Password})
+				return a.printSuccessIfOK(err, "The circle continues from the side of %s. The other side's writes are merged when the two sides connect. Check the progress with redhen status.", houseToKeep)
 			}
 			if err := api.TakeOver.Run(cmd.Context(), a.apiClient(), request); err != nil {
 				return withInheritHint(err, !request.Inherit, "wrong-password", "not-keeper")

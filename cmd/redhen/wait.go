@@ -20,10 +20,8 @@ func (a *app) waitCommand() *cobra.Command {
 			if timeout <= 0 || timeout > api.MaxWaitTimeout {
 				return &usageError{errors.New("--timeout must be more than 0s and at most 24h")}
 			}
-			if err := api.Wait.Run(cmd.Context(), a.apiClient(), api.WaitRequest{TimeoutSeconds: timeout.Seconds()}); err != nil {
-				return err
-			}
-			return a.printSuccess("This box is up to date.")
+			err := api.Wait.Run(cmd.Context(), a.apiClient(), api.WaitRequest{TimeoutSeconds: timeout.Seconds()})
+			return a.printSuccessIfOK(err, "This box is up to date.")
 		},
 	}
 	cmd.Flags().DurationVar(&timeout, "timeout", api.DefaultWaitTimeout, "how long to wait, at most 24h")
