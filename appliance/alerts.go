@@ -20,7 +20,7 @@ import (
 // alertsFeature tells users about faults by email and in their apps.
 func (a *Appliance) alertsFeature() feature {
 	return feature{
-		pages:    pagesOf(&alertui.Pages{Notifier: a.alertNotifier, AccountLister: a.circle}),
+		pages:    pagesOf(&alertui.Pages{Notifier: a.alertNotifier, Circle: a.circle}),
 		services: []service{{name: "alerts", run: a.alertNotifier.Run}},
 	}
 }

@@ -38,7 +38,7 @@ func (a *Appliance) quotaFeature() feature {
 			ops.Quotas{Circle: a.circle, Status: a.statusMonitor}.Operations(),
 			ops.Traffic{Tracker: a.trafficTracker}.Operations(),
 		),
-		pages:    pagesOf(&quotaui.Pages{QuotaStore: a.circle, StatusReporter: a.statusMonitor}),
+		pages:    pagesOf(&quotaui.Pages{Circle: a.circle, StatusReporter: a.statusMonitor}),
 		services: []service{{name: "traffic cap", run: a.trafficTracker.Run}},
 	}
 }

@@ -19,7 +19,7 @@ import (
 func (a *Appliance) maintenanceFeature() feature {
 	c := a.circle
 	pages := &maintenanceui.Pages{
-		Membership: c, ExternalPeerConfig: a, NearbyBoxLister: a.statusMonitor, BoxSettingsStore: c, StatusReporter: a.statusMonitor,
+		Membership: c, ExternalPeerConfig: a, Circle: c, StatusReporter: a.statusMonitor,
 		SelfTester: a.selfTester, PeerPort: c.PeerPort, FactoryResetter: a, ClaimGuard: a.claimGuard,
 	}
 	services := []service{

@@ -65,7 +65,7 @@ func (m *machine) timeZoneName() string {
 
 // recoveryFeature continues a circle without the boxes that it has lost, and lets them return.
 func (a *Appliance) recoveryFeature() feature {
-	a.pages.RecoveryPages = &recoveryui.Pages{LossManager: a.circle, RejoinManager: a.rejoinManager, StatusReporter: a.statusMonitor}
+	a.pages.RecoveryPages = &recoveryui.Pages{Circle: a.circle, RejoinManager: a.rejoinManager, StatusReporter: a.statusMonitor}
 	return feature{
 		operations: slices.Concat(
 			ops.Removals{Circle: a.circle, Retirer: a.circle, Status: a.statusMonitor}.Operations(),

@@ -17,7 +17,7 @@ import (
 // webConfig returns the dependencies of the pages that package web serves itself.
 func (a *Appliance) webConfig() web.Config {
 	cfg := web.Config{
-		BoxID: a.boxIdentity.ID, Circle: a.circle, AccountService: a.circle, InvitationService: a.circle, SettingsService: a.circle, BoxInviter: a.circle.Inviter(),
+		BoxID: a.boxIdentity.ID, Circle: a.circle, CircleRecords: a.circle, BoxInviter: a.circle.Inviter(),
 		Operations: a.operations, SessionService: a.authenticator, StatusReporter: a.statusMonitor, SpaceOpener: a.spaceProvider, LanguagePrefs: a.languagePrefs, DomainManager: a.gateway, Diagnoser: a.p2pHost,
 		ClaimGuard: a.claimGuard, Handover: a.handoverManager, Splits: a.splitManager,
 		SetupCodeGuard: web.NewClaimPolicy("", 0, nil).WithAltCode(func(code string) bool { return a.isValidClaimCode(code) || a.firstBoot.MatchesResetPassword(code) }),

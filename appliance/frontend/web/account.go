@@ -40,7 +40,7 @@ type accountBody struct {
 func (q *request) handleAccountPage() error { return q.renderAccount(q.NewForm(), "") }
 
 func (q *request) renderAccount(f *page.Form, failedForm string) error {
-	acc, err := q.cfg.AccountService.Account(q.UserSession.LoginName)
+	acc, err := q.cfg.CircleRecords.Account(q.UserSession.LoginName)
 	if err != nil {
 		return err
 	}
@@ -48,7 +48,7 @@ func (q *request) renderAccount(f *page.Form, failedForm string) error {
 	body.Keepers = q.AllKeepers()
 	body.PasswordUnlocksBox = q.IsKeeper() && q.encryptionStatus().Enabled
 	body.OffersDailyEmail = q.hasPage("/shared/email")
-	if body.WantedCopies, err = q.cfg.SettingsService.WantedCopies(acc.LoginName); err != nil {
+	if body.WantedCopies, err = q.cfg.CircleRecords.WantedCopies(acc.LoginName); err != nil {
 		return err
 	}
 	if body.Languages = q.Languages; len(body.Languages) > 1 {
@@ -99,17 +99,17 @@ func (q *request) handleChangePassword(f *page.Form) error {
 
 // handleLogoutElsewhere ends all sessions of the user, and gives this browser a new one.
 func (q *request) handleLogoutElsewhere(f *page.Form) error {
-	acc, err := q.cfg.AccountService.Account(q.UserSession.LoginName)
+	acc, err := q.cfg.CircleRecords.Account(q.UserSession.LoginName)
 	if err != nil {
 		return err
 	}
 	removePasskeys := f.Get("passkeys") != ""
 	for i := 0; removePasskeys && i < len(acc.Passkeys); i++ { // remove passkeys first, or one could be used to log in again meanwhile
-		if err := q.cfg.AccountService.RemovePasskey(q.R.Context(), acc.ID, acc.Passkeys[i].ID); err != nil {
+		if err := q.cfg.CircleRecords.RemovePasskey(q.R.Context(), acc.ID, acc.Passkeys[i].ID); err != nil {
 			return err
 		}
 	}
-	if err := q.cfg.AccountService.EndSessions(q.R.Context(), q.UserSession.LoginName); err != nil {
+	if err := q.cfg.CircleRecords.EndSessions(q.R.Context(), q.UserSession.LoginName); err != nil {
 		return err
 	}
 	token, _, err := q.cfg.SessionService.IssueSession(q.UserSession.Account)
@@ -133,7 +133,7 @@ func (q *request) handleLogoutElsewhere(f *page.Form) error {
 // phone was lost.
 func (q *request) passwordChangedFlash(text string) page.Flash {
 	n := page.Flash{Text: text}
-	if acc, err := q.cfg.AccountService.Account(q.UserSession.LoginName); err == nil && len(acc.AppPasswords) > 0 {
+	if acc, err := q.cfg.CircleRecords.Account(q.UserSession.LoginName); err == nil && len(acc.AppPasswords) > 0 {
 		n.Details, n.Link, n.LinkText = []string{q.Translate("me.password.apps", "n", len(acc.AppPasswords))}, "/me#connected", q.Translate("me.password.apps.link")
 	}
 	if warning, ok := q.features.resetWarning(q.Request); ok {

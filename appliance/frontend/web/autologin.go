@@ -118,7 +118,7 @@ func (q *request) logInNewUser(p circle.UserDetails) error {
 // withAccountNames replaces the login and the full name in p with those of the account, which may
 // have existed before the user filled in the form.
 func (s *Server) withAccountNames(p circle.UserDetails) circle.UserDetails {
-	if acc, err := s.cfg.AccountService.Account(p.LoginName); err == nil {
+	if acc, err := s.cfg.CircleRecords.Account(p.LoginName); err == nil {
 		p.LoginName, p.FullName = acc.LoginName, page.FullName(acc)
 	}
 	return p
@@ -169,7 +169,7 @@ func (q *request) greetingFor(code string) (g greetingBody, ok bool) {
 		return g, false
 	}
 	g = greetingBody{BoxNames: q.LocalBoxNames(), Name: a.fullName, Login: a.login, LoginURL: q.BaseURL() + "/arrive/" + code, BoxHostName: q.ownHostName()}
-	if acc, err := q.cfg.AccountService.Account(a.login); err == nil {
+	if acc, err := q.cfg.CircleRecords.Account(a.login); err == nil {
 		g.Name = page.FullName(acc)
 	}
 	if at := q.IPBaseURL(q.R); at != "" && at != q.BaseURL() {
@@ -222,7 +222,7 @@ func isPrefetch(r *http.Request) bool {
 // over HTTPS.
 func (q *request) renderAutoLoginConfirm(code string, a pendingLogin) error {
 	name := a.fullName
-	if acc, err := q.cfg.AccountService.Account(a.login); err == nil {
+	if acc, err := q.cfg.CircleRecords.Account(a.login); err == nil {
 		name = page.FullName(acc)
 	}
 	return q.Render("arrive-ask", page.Page{Title: q.Translate("enter.title"), Body: codeLoginBody{BoxNames: q.LocalBoxNames(), Code: code, Name: name}})
@@ -232,7 +232,7 @@ func (q *request) renderAutoLoginConfirm(code string, a pendingLogin) error {
 // it redirects to the password login.
 func (q *request) redeemAutoLogin(code string) error {
 	a, ok := q.pendingLogins.lookup(code)
-	acc, err := q.cfg.AccountService.Account(a.login)
+	acc, err := q.cfg.CircleRecords.Account(a.login)
 	if !ok || err != nil || !q.pendingLogins.consume(code) {
 		q.Redirect("/login?login=" + url.QueryEscape(a.login))
 		return nil

@@ -50,16 +50,16 @@ type hostedUserRow struct {
 func (q *request) handleBoxSettingsPage() error { return q.renderBoxSettings(q.NewForm()) }
 
 func (q *request) renderBoxSettings(f *page.Form) error {
-	settings, err := q.cfg.SettingsService.BoxSettings()
+	settings, err := q.cfg.CircleRecords.BoxSettings()
 	if err != nil {
 		return err
 	}
-	accounts, err := q.cfg.AccountService.Accounts()
+	accounts, err := q.cfg.CircleRecords.Accounts()
 	if err != nil {
 		return err
 	}
 	body := boxSettingsBody{BoxNames: q.LocalBoxNames(), ActionCards: q.featureCards(page.CardsHandover, status.Report{}), HasWifi: q.cfg.WifiController != nil, WasRenameFormSubmitted: q.R.URL.Path == "/box/names"}
-	body.KeeperShare = q.cfg.SettingsService.KeeperShare()
+	body.KeeperShare = q.cfg.CircleRecords.KeeperShare()
 	body.HasEncryptionPage = q.cfg.DiskLock != nil
 	body.HasMetricsPage = q.hasPage(alertui.Path)
 	body.CanRestart, body.CanShutDown = q.cfg.Power.Supports(power.Restart), q.cfg.Power.Supports(power.ShutDown)
@@ -102,7 +102,7 @@ func (q *request) handleSaveBoxSettings(f *page.Form) error {
 	} else if uploadBits > 1e6*userinput.Megabit {
 		f.AddError("upload", "input.too-large", "text", f.Get("upload"))
 	}
-	share, err := circle.ParseKeeperShare(cmp.Or(f.Get("reserve"), strconv.Itoa(q.cfg.SettingsService.KeeperShare())))
+	share, err := circle.ParseKeeperShare(cmp.Or(f.Get("reserve"), strconv.Itoa(q.cfg.CircleRecords.KeeperShare())))
 	if err != nil {
 		f.AddError("reserve", "need.reserve")
 	}
@@ -118,14 +118,14 @@ func (q *request) handleSaveBoxSettings(f *page.Form) error {
 		return err
 	}
 	var oldQuotaBytes int64
-	err = q.cfg.SettingsService.UpdateBoxSettings(q.R.Context(), q.UserSession.Account, func(s *circlestate.BoxSettings) {
+	err = q.cfg.CircleRecords.UpdateBoxSettings(q.R.Context(), q.UserSession.Account, func(s *circlestate.BoxSettings) {
 		oldQuotaBytes, s.RefusedAccounts = s.CircleQuota, refuses
 		s.UploadLimitKBps, s.UploadLimitStartMinute, s.UploadLimitEndMinute = uploadBits/bitsPerKilobyte, from, to
 	})
 	if err == nil && (quotaBytes != oldQuotaBytes || f.Get("confirm") != "") { // setting a quota also confirms it
 		err = page.Run(q.Request, api.SetQuota, api.SetQuotaRequest{LimitBytes: &quotaBytes})
 	}
-	if err == nil && share != q.cfg.SettingsService.KeeperShare() {
+	if err == nil && share != q.cfg.CircleRecords.KeeperShare() {
 		err = page.Run(q.Request, api.SetKeeperShare, api.SetKeeperShareRequest{Percent: share})
 	}
 	if err != nil {
@@ -170,7 +170,7 @@ func (q *request) settingsSavedFlash() page.Flash {
 // uncheckedAccounts returns the accounts whose checkboxes the keeper has cleared, which are those
 // whose login names are not in checked. The keeper's own account is never included.
 func (q *request) uncheckedAccounts(checked []string) (list []ident.AccountID, err error) {
-	accounts, err := q.cfg.AccountService.Accounts()
+	accounts, err := q.cfg.CircleRecords.Accounts()
 	for _, a := range accounts {
 		if a.ID != q.UserSession.Account && !slices.Contains(checked, a.LoginName) {
 			list = append(list, a.ID)
@@ -207,7 +207,7 @@ func (q *request) handleSetWantedCopyCount(f *page.Form) error {
 		f.AddError("copies", "need.copies")
 		return rerender(f)
 	}
-	if err := q.cfg.SettingsService.SetWantedCopies(q.R.Context(), q.UserSession.LoginName, n); err != nil {
+	if err := q.cfg.CircleRecords.SetWantedCopies(q.R.Context(), q.UserSession.LoginName, n); err != nil {
 		return q.RenderFormError(f, err, rerender)
 	}
 	return q.RedirectWithMessage("/me", q.Translate("me.copies.done", "n", n))

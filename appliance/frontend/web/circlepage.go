@@ -73,7 +73,7 @@ func (q *request) loadCircleBody() (body circleBody, err error) {
 
 // listUsers returns the users of the circle, sorted by name.
 func (q *request) listUsers(report status.Report) (list []userRow, err error) {
-	accounts, err := q.cfg.AccountService.Accounts()
+	accounts, err := q.cfg.CircleRecords.Accounts()
 	if err != nil {
 		return nil, err
 	}
@@ -158,7 +158,7 @@ func (q *request) renderCircleSubpage(name, title string, body any) error {
 
 // userDisplayNames returns the display name of each account.
 func (s *Server) userDisplayNames() map[ident.AccountID]string {
-	accounts, err := s.cfg.AccountService.Accounts()
+	accounts, err := s.cfg.CircleRecords.Accounts()
 	if err != nil {
 		return nil // callers can still show their lists without names
 	}

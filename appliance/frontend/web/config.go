@@ -7,7 +7,9 @@ import (
 	"net/netip"
 	"time"
 
+	"redhen/appliance/account"
 	"redhen/appliance/account/langpref"
+	"redhen/appliance/circle"
 	"redhen/appliance/circle/circlesplit"
 	"redhen/appliance/circle/handover"
 	"redhen/appliance/frontend/api"
@@ -15,9 +17,11 @@ import (
 	"redhen/appliance/frontend/sitehost/shaper"
 	"redhen/appliance/frontend/web/admin/wifiui"
 	"redhen/appliance/health/degraded"
+	"redhen/appliance/health/monitor"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/appliance/system/disklock"
+	"redhen/appliance/system/firstboot"
 	"redhen/appliance/system/power"
 	"redhen/images/notices"
 	"redhen/provision/ident"
@@ -26,17 +30,15 @@ import (
 // Config holds the dependencies of this package's own pages. The fields up to ClaimGuard are
 // required.
 type Config struct {
-	BoxID             ident.BoxID
-	Operations        api.Runner
-	Circle            CircleService
-	AccountService    AccountService
-	InvitationService InvitationService
-	SettingsService   SettingsService
-	BoxInviter        BoxInviter
-	SessionService    SessionService
-	StatusReporter    StatusReporter
-	SpaceOpener       SpaceOpener
-	ClaimGuard        page.ClaimGuard
+	BoxID          ident.BoxID
+	Operations     api.Runner
+	Circle         CircleService
+	CircleRecords  *circle.Circle // the accounts, invitations and settings of the circle
+	BoxInviter     BoxInviter
+	SessionService *account.Authenticator
+	StatusReporter *monitor.Monitor
+	SpaceOpener    SpaceOpener
+	ClaimGuard     page.ClaimGuard
 
 	// The pages show the state of these components, each of which may be nil.
 	DiskLock *disklock.Manager
@@ -64,7 +66,7 @@ type Config struct {
 	// nil, nobody may perform them.
 	SetupCodeGuard page.ClaimGuard
 	// Inheritor may be nil. If it is set, FirstBoot and SetupCodeGuard are required.
-	Inheritor Inheritor
+	Inheritor *firstboot.Setup
 	// ReadOnlyReason returns the reason why the box only shows its files and does nothing else. It
 	// is nil if the box is fully operational.
 	ReadOnlyReason func() degraded.Reason
@@ -108,7 +110,7 @@ type Config struct {
 
 // validate checks that the required fields are set, and fills in defaults for optional ones.
 func (c *Config) validate() error {
-	if c.BoxID == "" || c.Operations == nil || c.Circle == nil || c.AccountService == nil || c.InvitationService == nil || c.SettingsService == nil || c.BoxInviter == nil || c.SessionService == nil || c.StatusReporter == nil || c.SpaceOpener == nil || c.ClaimGuard == nil {
+	if c.BoxID == "" || c.Operations == nil || c.Circle == nil || c.CircleRecords == nil || c.BoxInviter == nil || c.SessionService == nil || c.StatusReporter == nil || c.SpaceOpener == nil || c.ClaimGuard == nil {
 		return errors.New("web: incomplete config")
 	}
 	if c.OnSetup == nil {

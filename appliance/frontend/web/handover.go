@@ -22,7 +22,7 @@ func (s *Server) recordUserActivity(q *page.Request) {
 // lacksSigningKey reports whether the current user is a keeper whose account has no private key for
 // signing changes to the circle, such as declaring a box lost.
 func (q *request) lacksSigningKey() bool {
-	acc, err := q.cfg.AccountService.Account(q.UserSession.LoginName)
+	acc, err := q.cfg.CircleRecords.Account(q.UserSession.LoginName)
 	return err == nil && q.IsKeeper() && len(acc.SealedKeeperKey) == 0
 }
 

@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"testing"
 
-	"redhen/appliance/account"
 	"redhen/appliance/circle/handover"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -18,7 +17,7 @@ func TestHandover_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	w := newTestEnvWith(t, func(c *testConfig) {
 		w := c.Circle.(*testEnv)
 		c.Handover = handover.New(handover.Config{
-			BoxKey: w.key, StateFile: filepath.Join(t.TempDir(), "torch"), RaftNode: w.node, Circle: w.Circle, Authenticator: c.SessionService.(*account.Authenticator), Logger: slog.New(slog.DiscardHandler),
+			BoxKey: w.key, StateFile: filepath.Join(t.TempDir(), "torch"), RaftNode: w.node, Circle: w.Circle, Authenticator: c.SessionService, Logger: slog.New(slog.DiscardHandler),
 		})
 	})
 	w.createCircle()

@@ -14,14 +14,6 @@ import (
 // inheritTimeout is how long the page waits for a takeover, which reads the whole Raft log.
 const inheritTimeout = time.Minute
 
-// Inheritor lets a person who has requested a password reset on the SD card continue the circle
-// with only this box. [firstboot.Setup] implements it.
-type Inheritor interface {
-	CanInherit() bool
-	OtherHouseNames() []string
-	Inherit(ctx context.Context, login, password string) error
-}
-
 // inheritBody is the template data of the page on which a person inherits the only surviving box.
 type inheritBody struct {
 	KeeperLogin, LostHouses string

@@ -130,7 +130,7 @@ func (v *ticketView) addQRCode() error {
 // addInviteMessage fills in s with the link and the message that send the invitation to a friend.
 // They say who is inviting, to which circle, and in which house.
 func (q *request) addInviteMessage(s *ticketView) error {
-	acc, err := q.cfg.AccountService.Account(q.UserSession.LoginName)
+	acc, err := q.cfg.CircleRecords.Account(q.UserSession.LoginName)
 	if err != nil {
 		return err
 	}

@@ -78,7 +78,7 @@ type acceptInvitationBody struct {
 // already responded with a page that explains why the invitation is invalid.
 func (q *request) validateInvitation() (inv circlestate.Invite, ok bool, err error) {
 	code := q.R.PathValue("code")
-	inv, ok, isCurrent := q.cfg.InvitationService.AwaitInvitation(q.R.Context(), code)
+	inv, ok, isCurrent := q.cfg.CircleRecords.AwaitInvitation(q.R.Context(), code)
 	switch {
 	case ok:
 		return inv, true, nil
@@ -98,14 +98,14 @@ func (q *request) handleAcceptInvitationPage() error {
 		return err
 	}
 	f := q.NewForm()
-	f.Values["person"], f.Values["login"] = inv.FullName, cmp.Or(inv.LoginName, q.cfg.InvitationService.SuggestLogin(inv.FullName))
+	f.Values["person"], f.Values["login"] = inv.FullName, cmp.Or(inv.LoginName, q.cfg.CircleRecords.SuggestLogin(inv.FullName))
 	return q.renderAcceptInvitation(f, inv)
 }
 
 func (q *request) renderAcceptInvitation(f *page.Form, inv circlestate.Invite) error {
 	body := acceptInvitationBody{BoxNames: q.LocalBoxNames(), Code: q.R.PathValue("code"), Name: cmp.Or(inv.FullName, inv.LoginName), CurrentUser: q.otherLoggedInUser("")}
 	body.MayBeSameUser = account.MayBeSamePerson(body.Name, body.CurrentUser)
-	if accounts, err := q.cfg.AccountService.Accounts(); err == nil {
+	if accounts, err := q.cfg.CircleRecords.Accounts(); err == nil {
 		for _, a := range accounts {
 			if a.ID == inv.InvitedBy {
 				body.InviterName = page.FullName(a)
@@ -125,7 +125,7 @@ func (q *request) renderInvalidInvitation(status int, key string) error {
 
 // handleAcceptInvitation creates the account of an invited user, and logs the user in.
 func (q *request) handleAcceptInvitation(f *page.Form) error {
-	if _, valid := q.cfg.InvitationService.LookupInvitation(q.R.PathValue("code")); !valid && q.handleResubmittedSetup(f) {
+	if _, valid := q.cfg.CircleRecords.LookupInvitation(q.R.PathValue("code")); !valid && q.handleResubmittedSetup(f) {
 		return nil
 	}
 	inv, ok, err := q.validateInvitation()
@@ -135,13 +135,13 @@ func (q *request) handleAcceptInvitation(f *page.Form) error {
 	if inv.LoginName != "" {
 		f.Values["login"] = inv.LoginName // the inviter chose the login name
 	} else if f.Get("login") == "" {
-		f.Values["login"] = q.cfg.InvitationService.SuggestLogin(f.Get("person"))
+		f.Values["login"] = q.cfg.CircleRecords.SuggestLogin(f.Get("person"))
 	}
 	p, ok := q.parseUser(f)
 	if !ok {
 		return q.renderAcceptInvitation(f, inv)
 	}
-	if _, err := q.cfg.InvitationService.RedeemInvitation(q.R.Context(), q.R.PathValue("code"), circle.UserDetails(p)); err != nil {
+	if _, err := q.cfg.CircleRecords.RedeemInvitation(q.R.Context(), q.R.PathValue("code"), circle.UserDetails(p)); err != nil {
 		rerender := func(f *page.Form) error { return q.renderAcceptInvitation(f, inv) }
 		return q.RenderFormError(f, err, rerender, "login", "password")
 	}

@@ -39,7 +39,7 @@ func (q *request) listJoinRequests(tooOld []status.Fault) (list []joinRequest, e
 	if len(waiting) == 0 {
 		return list, nil
 	}
-	accounts, err := q.cfg.AccountService.Accounts()
+	accounts, err := q.cfg.CircleRecords.Accounts()
 	if err != nil {
 		return nil, err
 	}

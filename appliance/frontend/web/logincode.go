@@ -6,21 +6,11 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
-	"time"
 
 	"redhen/appliance/account"
 	"redhen/appliance/frontend/page"
 	"redhen/provision/ident"
 )
-
-// LoginCodeService issues and redeems one-time codes, which log a user in at any house without a
-// password. [account.Authenticator] implements it.
-type LoginCodeService interface {
-	IssueCode(purpose account.CodePurpose, id, by ident.AccountID, ttl time.Duration) (string, error)
-	VerifyCode(text string) (account.OneTimeCode, error)
-	// LoginByCode logs a user in and uses the code up.
-	LoginByCode(text string) (token string, s account.Session, err error)
-}
 
 // loginCodePath returns the URL path at which a code with the given purpose is redeemed.
 func loginCodePath(purpose account.CodePurpose, code string) string {
@@ -119,7 +109,7 @@ func (q *request) otherLoggedInUser(except ident.AccountID) string {
 	if q.UserSession.Account == "" || q.UserSession.Account == except {
 		return ""
 	}
-	if acc, err := q.cfg.AccountService.Account(q.UserSession.LoginName); err == nil {
+	if acc, err := q.cfg.CircleRecords.Account(q.UserSession.LoginName); err == nil {
 		return q.displayName(acc)
 	}
 	return q.UserSession.LoginName

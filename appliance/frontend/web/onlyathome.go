@@ -33,7 +33,7 @@ func (q *request) renderOnlyAtHome(f *page.Form) error {
 		PasswordOnlyAtHome: setting, OutdatedBoxesText: q.Translator.JoinList(setting.OutdatedBoxes),
 		IsAtHome: q.cfg.SessionService.IsAtHome(q.R.Context()), HasPasskey: setting.PasskeyCount > 0, PasskeysURL: q.passkeysURL(),
 	}
-	if acc, err := q.cfg.AccountService.Account(setting.Login); err == nil && q.cfg.DomainManager != nil && q.cfg.DomainManager.NeedsNewPasskey(acc) {
+	if acc, err := q.cfg.CircleRecords.Account(setting.Login); err == nil && q.cfg.DomainManager != nil && q.cfg.DomainManager.NeedsNewPasskey(acc) {
 		body.HasPasskey = false
 	}
 	return q.Render("only-at-home", page.Page{Title: q.Translate("only-at-home.title"), ActiveTab: "more", Form: f, Body: body})

@@ -50,7 +50,7 @@ type accountAdminBody struct {
 // targetAccount returns the account named by the "who" parameter. It returns false if the account
 // does not exist or belongs to the current user.
 func (q *request) targetAccount() (acc circlestate.Account, ok bool) {
-	acc, err := q.cfg.AccountService.Account(q.R.FormValue("who"))
+	acc, err := q.cfg.CircleRecords.Account(q.R.FormValue("who"))
 	return acc, err == nil && acc.ID != q.UserSession.Account
 }
 
@@ -82,7 +82,7 @@ func (q *request) keepsBox(id ident.AccountID) bool {
 // that a box is lost. Keepers who have lost their signing key do not count. That happens when they
 // forget the password that unlocks the key.
 func (q *request) otherKeeperCanSign(except ident.AccountID) bool {
-	accounts, err := q.cfg.AccountService.Accounts()
+	accounts, err := q.cfg.CircleRecords.Accounts()
 	r := q.cfg.Circle.Roster()
 	return err == nil && slices.ContainsFunc(accounts, func(a circlestate.Account) bool {
 		key, keeps := r.KeeperKey(a.ID)
@@ -154,7 +154,7 @@ func (q *request) handleResetPassword(f *page.Form) error {
 	if !ok {
 		return err
 	}
-	who, err := q.cfg.AccountService.ResetPasswordWithCode(q.R.Context(), q.R.PathValue("code"), f.Get("password"))
+	who, err := q.cfg.CircleRecords.ResetPasswordWithCode(q.R.Context(), q.R.PathValue("code"), f.Get("password"))
 	if slices.ContainsFunc(loginCodeErrorPages(), func(f loginCodeErrorPage) bool { return errors.Is(err, f.err) }) {
 		return q.renderLoginCodeError(c, err)
 	}

@@ -75,7 +75,7 @@ func (q *request) newPasskeyOffer() (offer page.Flash, ok bool) {
 	if q.R.TLS == nil || !q.domainStatus().Works {
 		return offer, false
 	}
-	acc, err := q.cfg.AccountService.Account(q.UserSession.LoginName)
+	acc, err := q.cfg.CircleRecords.Account(q.UserSession.LoginName)
 	if err != nil || !q.cfg.DomainManager.NeedsNewPasskey(acc) {
 		return offer, false
 	}

@@ -30,7 +30,7 @@ type matchingAccount struct {
 // findNameMatches finds the accounts and pending invitations that a name may refer to.
 func (q *request) findNameMatches(name string) (inviteUserBody, error) {
 	b := inviteUserBody{Name: name}
-	accounts, err := q.cfg.AccountService.Accounts()
+	accounts, err := q.cfg.CircleRecords.Accounts()
 	if err != nil {
 		return b, err
 	}
@@ -49,10 +49,10 @@ func (q *request) findNameMatches(name string) (inviteUserBody, error) {
 
 // revokeInvitation revokes the pending invitation with the given invitationID, if there is one.
 func (q *request) revokeInvitation(id string) error {
-	open, err := q.cfg.InvitationService.UserInvitations()
+	open, err := q.cfg.CircleRecords.UserInvitations()
 	for _, i := range open {
 		if err == nil && invitationID(i) == id {
-			err = q.cfg.InvitationService.RevokeUserInvitation(q.R.Context(), i.SecretHash, q.UserSession.Account)
+			err = q.cfg.CircleRecords.RevokeUserInvitation(q.R.Context(), i.SecretHash, q.UserSession.Account)
 		}
 	}
 	return err

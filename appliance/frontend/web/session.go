@@ -53,7 +53,7 @@ func (s *Server) setSessionCookie(q *page.Request, token string) {
 
 // hasPasskey reports whether an account has a passkey.
 func (s *Server) hasPasskey(id ident.AccountID) bool {
-	accounts, _ := s.cfg.AccountService.Accounts() // on error, only the password is offered
+	accounts, _ := s.cfg.CircleRecords.Accounts() // on error, only the password is offered
 	return slices.ContainsFunc(accounts, func(a circlestate.Account) bool { return a.ID == id && len(a.Passkeys) > 0 })
 }
 
@@ -118,7 +118,7 @@ func (q *request) handleLogin() error {
 	}
 	login := f.Get("login")
 	if err := q.logInWithPassword(login, f.Get("password")); err != nil {
-		if a, lookupErr := q.cfg.AccountService.Account(login); lookupErr == nil {
+		if a, lookupErr := q.cfg.CircleRecords.Account(login); lookupErr == nil {
 			q.failedLogins.recordFailure(a.LoginName, err)
 		}
 		if !f.SetError(err, "login", "password") {

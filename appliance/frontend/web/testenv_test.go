@@ -177,7 +177,7 @@ func newTestEnvWith(t testing.TB, change func(*testConfig)) *testEnv {
 		t.Fatal(err)
 	}
 	w.cfg.Config = Config{
-		BoxID: w.key.BoxID(), Circle: w, AccountService: w, InvitationService: w, SettingsService: w, BoxInviter: w.inviter, SessionService: accounts, StatusReporter: w.monitor, SpaceOpener: w,
+		BoxID: w.key.BoxID(), Circle: w, CircleRecords: w.Circle, BoxInviter: w.inviter, SessionService: accounts, StatusReporter: w.monitor, SpaceOpener: w,
 		BootsFromSDCard: true, DomainManager: w.publicDomain, FindUnclaimedBoxAddrs: func(context.Context) []netip.Addr { return w.unclaimedBoxes },
 		ClaimGuard: NewClaimPolicy("hen-and-egg", 15*time.Minute, nil), HostNames: func() []string { return []string{"mill-lane.local"} }, Now: clock, Logger: log,
 	}
@@ -202,20 +202,20 @@ type testConfig struct {
 func (te *testEnv) newServer(c testConfig) *Server {
 	te.t.Helper()
 	m, workingDomain := te.maintenance, func() string { return te.server.workingHost() }
-	files := filesui.New(filesui.Config{SpaceOpener: c.SpaceOpener, AccountLister: te, Status: te.monitor, TrashPurger: te.newTrash(), Authenticator: te.accounts, Albums: c.Albums, Sites: c.Sites, MonotonicNow: c.Now})
+	files := filesui.New(filesui.Config{SpaceOpener: c.SpaceOpener, AccountLister: te.Circle, Status: te.monitor, TrashPurger: te.newTrash(), Authenticator: te.accounts, Albums: c.Albums, Sites: c.Sites, MonotonicNow: c.Now})
 	f := Features{
 		FilePages:     files,
 		PhotoPages:    &photosui.Pages{Library: photos.New(photos.Config{Now: c.Now}), SpaceOpener: c.SpaceOpener, FilePages: files, Albums: c.Albums},
-		ConnectPages:  &connectui.Pages{AppPasswords: te, AccountFinder: te, LoginFlows: c.SessionService.(connectui.LoginFlowService), Status: te.monitor, PublicDomain: workingDomain},
-		RecoveryPages: &recoveryui.Pages{LossManager: te, RejoinManager: m, StatusReporter: te.monitor},
+		ConnectPages:  &connectui.Pages{AppPasswords: te.Circle, AccountFinder: te, LoginFlows: c.SessionService, Status: te.monitor, PublicDomain: workingDomain},
+		RecoveryPages: &recoveryui.Pages{Circle: te.Circle, RejoinManager: m, StatusReporter: te.monitor},
 		Routes: []page.Routes{
 			(&evictionui.Pages{StatusReporter: te.monitor, FilePages: files}).Routes(),
 			(&calendarui.Pages{SpaceOpener: c.SpaceOpener, Organizer: organizer.New()}).Routes(),
 			(&giftui.Pages{Preparer: giftPreparer{te, c.IsHardToFind}, Flasher: c.CardWriter}).Routes(),
-			(&domainui.Pages{DomainManager: te.publicDomain, Registrar: te.freeDomain, KeeperKeys: te}).Routes(),
-			(&quotaui.Pages{QuotaStore: te, StatusReporter: te.monitor}).Routes(),
+			(&domainui.Pages{DomainManager: te.publicDomain, Registrar: te.freeDomain, KeeperKeys: te.Circle}).Routes(),
+			(&quotaui.Pages{Circle: te.Circle, StatusReporter: te.monitor}).Routes(),
 			(&maintenanceui.Pages{
-				Membership: te, Updater: m, DataDiskSelector: &m.disks, ExternalPeerConfig: m, NearbyBoxLister: te.monitor, BoxSettingsStore: te, StatusReporter: te.monitor,
+				Membership: te, Updater: m, DataDiskSelector: &m.disks, ExternalPeerConfig: m, Circle: te.Circle, StatusReporter: te.monitor,
 				PeerPort: te.PeerPort, FactoryResetter: m, ClaimGuard: c.ClaimGuard,
 			}).Routes(),
 		},
@@ -226,7 +226,7 @@ func (te *testEnv) newServer(c testConfig) *Server {
 	}
 	if c.Sites != nil {
 		gate := access.New(access.Config{Sites: *c.Sites})
-		f.Routes = append(f.Routes, sitesui.New(sitesui.Config{Sites: c.Sites}, sitesui.FrontendDeps{SiteAccessGate: gate, FilePages: files, SpaceOpener: c.SpaceOpener, BoxSettings: te, WorkingDomain: workingDomain}).Routes())
+		f.Routes = append(f.Routes, sitesui.New(sitesui.Config{Sites: c.Sites}, sitesui.FrontendDeps{SiteAccessGate: gate, FilePages: files, SpaceOpener: c.SpaceOpener, BoxSettings: te.Circle, WorkingDomain: workingDomain}).Routes())
 	}
 	if c.Links != nil {
 		f.Routes = append(f.Routes, (&linksui.Pages{LinkManager: c.Links, Albums: *c.Albums, OutdatedBoxes: files.DescribeOutdatedBoxes, WorkingPublicDomain: workingDomain}).Routes())

@@ -53,7 +53,7 @@ func (q *request) otherHouseNames() (names []string) {
 type pendingInvitation struct{ ID, InviteeName, InviterName, ValidUntil string }
 
 func (q *request) listPendingInvitations() (list []pendingInvitation, err error) {
-	open, err := q.cfg.InvitationService.UserInvitations()
+	open, err := q.cfg.CircleRecords.UserInvitations()
 	userNames := q.userDisplayNames()
 	for _, i := range open {
 		list = append(list, pendingInvitation{invitationID(i), cmp.Or(i.FullName, i.LoginName), userNames[i.InvitedBy], q.FormatTime(fromUnixMilli(i.ExpiresAt))})

@@ -11,7 +11,7 @@ import (
 
 // SelfTests tests the box's hardware.
 type SelfTests struct {
-	Tester SelfTester
+	Tester *selftest.Tester
 }
 
 // Operations returns the operations of this family.
@@ -20,12 +20,6 @@ func (s SelfTests) Operations() []Operation {
 		bind(api.StartSelfTest, s.start),
 		bind(api.GetSelfTestReport, s.report),
 	}
-}
-
-// SelfTester checks the hardware of the box. [selftest.Tester] implements it.
-type SelfTester interface {
-	Start(full bool) error
-	Report() (selftest.Report, bool)
 }
 
 func (s SelfTests) start(ctx context.Context, by api.Caller, in api.SelfTestRequest) (api.SelfTestReport, error) {

@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"redhen/appliance/account/vault"
+	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/alert"
 	"redhen/appliance/health/mail"
@@ -26,15 +27,10 @@ var Templates embed.FS
 // Path is the URL path of the alert settings page.
 const Path = "/me/tell"
 
-// AccountLister lists the accounts of the circle.
-type AccountLister interface {
-	Accounts() ([]circlestate.Account, error)
-}
-
 // Pages serves the alert settings page. All fields are required.
 type Pages struct {
-	Notifier      *alert.Notifier
-	AccountLister AccountLister
+	Notifier *alert.Notifier
+	Circle   *circle.Circle
 }
 
 // Routes returns the handlers and templates of the pages.
@@ -70,7 +66,7 @@ func (p *Pages) renderSettings(q *page.Request, f *page.Form, b settingsBody) er
 		return q.Render("message", page.Page{Title: title, ActiveTab: "more", Body: page.Message{Title: title, Text: q.Translate("tell.locked"), Link: "/me", LinkText: q.Translate("back.me")}})
 	}
 	to, addressErr := p.Notifier.Contact(q.UserSession.Account)
-	accounts, accountsErr := p.AccountLister.Accounts()
+	accounts, accountsErr := p.Circle.Accounts()
 	if err = errors.Join(err, addressErr, accountsErr); err != nil {
 		return err
 	}

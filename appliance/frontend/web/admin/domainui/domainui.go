@@ -11,24 +11,18 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/public/domain"
 	"redhen/appliance/public/relay/relayapi"
 	"redhen/appliance/public/relay/relaycheck"
-	"redhen/provision/ident"
 )
 
 // Templates holds the HTML templates of this package.
 //
 //go:embed templates
 var Templates embed.FS
-
-// KeeperKeyOpener unlocks a keeper's signing key with their password, and thereby verifies the
-// password. [circle.Circle] implements it.
-type KeeperKeyOpener interface {
-	KeeperKey(ctx context.Context, keeper, password string) (ident.Key, error)
-}
 
 // DomainManager does the tasks of these pages that have no operation. The gateway implements it.
 type DomainManager interface {
@@ -43,7 +37,7 @@ type DomainManager interface {
 type Pages struct {
 	DomainManager DomainManager
 	Registrar     FreeDomainRegistrar // if nil, a free name requires an API token
-	KeeperKeys    KeeperKeyOpener     // confirms the registration of a free name
+	KeeperKeys    *circle.Circle      // confirms the registration of a free name
 
 	routerTest page.Job[struct{}]
 }

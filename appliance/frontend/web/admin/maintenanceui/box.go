@@ -87,7 +87,7 @@ func (p *Pages) renderMaintenancePage(q *page.Request, f *page.Form, failedForm 
 			body.UpdatesPostponedUntil = q.Translator.FormatDate(u.PostponedUntil.In(q.Now().Location()))
 		}
 	}
-	if body.SuspectedSameHouseBoxes, err = p.NearbyBoxLister.SuspectedSameHouseBoxes(q.R.Context()); err != nil {
+	if body.SuspectedSameHouseBoxes, err = p.StatusReporter.SuspectedSameHouseBoxes(q.R.Context()); err != nil {
 		return err
 	}
 	progress, _ := p.retireJob.Snapshot()
@@ -190,7 +190,7 @@ func formatRentedRelays(relays []addrbook.RentedRelay) string {
 // handleConfirmNearbyBoxIsElsewhere records that a box which appears to be in this house is actually in
 // another one.
 func (p *Pages) handleConfirmNearbyBoxIsElsewhere(q *page.Request, f *page.Form) error {
-	near, err := p.NearbyBoxLister.SuspectedSameHouseBoxes(q.R.Context())
+	near, err := p.StatusReporter.SuspectedSameHouseBoxes(q.R.Context())
 	if err != nil {
 		return err
 	}
@@ -198,7 +198,7 @@ func (p *Pages) handleConfirmNearbyBoxIsElsewhere(q *page.Request, f *page.Form)
 		if string(b.ID) != f.Get("which") {
 			continue
 		}
-		err := p.BoxSettingsStore.UpdateBoxSettings(q.R.Context(), q.UserSession.Account, func(s *circlestate.BoxSettings) {
+		err := p.Circle.UpdateBoxSettings(q.R.Context(), q.UserSession.Account, func(s *circlestate.BoxSettings) {
 			s.NearbyBoxesInOtherHouses = append(slices.Clone(s.NearbyBoxesInOtherHouses), b.ID)
 		})
 		if err != nil {

@@ -140,6 +140,6 @@ func (p *Pages) handleSetDrillConsent(q *page.Request, f *page.Form) error {
 // consentsToDrills reports whether this box takes part in drills, in which one house simulates
 // an outage.
 func (p *Pages) consentsToDrills() bool {
-	settings, err := p.BoxSettingsStore.BoxSettings()
+	settings, err := p.Circle.BoxSettings()
 	return err == nil && !settings.NoFireDrills
 }

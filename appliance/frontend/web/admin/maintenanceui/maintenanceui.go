@@ -10,17 +10,16 @@ import (
 	"io"
 	"sync/atomic"
 
+	"redhen/appliance/circle"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/health/facts"
-	"redhen/appliance/health/status"
+	"redhen/appliance/health/monitor"
+	"redhen/appliance/system/selftest"
 	"redhen/images/disk/datadisk"
 	"redhen/images/layout"
 	"redhen/provision/bootconfig"
-	"redhen/provision/ident"
 	"redhen/provision/p2p/addrbook"
-	"redhen/raftnode/fsm/circlestate"
 )
 
 // Templates holds the HTML templates of this package.
@@ -40,20 +39,6 @@ type Membership interface {
 // starts again without any data. For any other box, the reset returns an error and changes nothing.
 type FactoryResetter interface {
 	FactoryReset() error
-}
-
-// NearbyBoxLister finds boxes that appear to be in the same house as this box.
-type NearbyBoxLister interface {
-	// SuspectedSameHouseBoxes returns the IDs and names of the nearby boxes for which no keeper has
-	// yet said whether they are in the same house as this box.
-	SuspectedSameHouseBoxes(ctx context.Context) ([]facts.Box, error)
-}
-
-// BoxSettingsStore reads and changes the settings that the keeper has chosen for this box.
-// [circle.Circle] implements it.
-type BoxSettingsStore interface {
-	BoxSettings() (circlestate.BoxSettings, error)
-	UpdateBoxSettings(ctx context.Context, by ident.AccountID, change func(*circlestate.BoxSettings)) error
 }
 
 // Updater installs signed system updates. The box restarts automatically after an update.
@@ -87,15 +72,14 @@ type ExternalPeerConfig interface {
 
 // Pages serves the maintenance pages.
 type Pages struct {
-	SelfTester         SelfTester
+	SelfTester         *selftest.Tester
 	Membership         Membership
 	Updater            Updater          // nil if the box does not install updates
 	DataDiskSelector   DataDiskSelector // nil if the host computer decides where the data is stored
 	ExternalPeerConfig ExternalPeerConfig
 	PeerPort           func() int // the port to forward to this box
-	NearbyBoxLister    NearbyBoxLister
-	BoxSettingsStore   BoxSettingsStore
-	StatusReporter     status.Reporter
+	Circle             *circle.Circle
+	StatusReporter     *monitor.Monitor
 	FactoryResetter    FactoryResetter
 	ClaimGuard         page.ClaimGuard
 

@@ -9,13 +9,6 @@ import (
 	"redhen/appliance/system/selftest"
 )
 
-// SelfTester reports on the test of this box's hardware. [selftest.Tester] implements it.
-type SelfTester interface {
-	Report() (selftest.Report, bool)
-	// CanRestart reports whether the box has the full test, which restarts it.
-	CanRestart() bool
-}
-
 // selfTestBody is the template data of the self-test page and of its live section.
 type selfTestBody struct {
 	HasFullTest, HasReport bool

@@ -5,13 +5,13 @@ package quotaui
 import (
 	"embed"
 
+	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n/userinput"
 	"redhen/provision/ident"
 	"redhen/provision/text/collation"
-	"redhen/raftnode/fsm/circlestate"
 )
 
 // Templates holds the HTML templates of this package.
@@ -19,16 +19,9 @@ import (
 //go:embed templates
 var Templates embed.FS
 
-// QuotaStore lists the accounts of the circle, and reads the keeper's settings for this box.
-// [circle.Circle] implements it.
-type QuotaStore interface {
-	Accounts() ([]circlestate.Account, error)
-	BoxSettings() (circlestate.BoxSettings, error)
-}
-
 // Pages serves the quota page.
 type Pages struct {
-	QuotaStore     QuotaStore
+	Circle         *circle.Circle
 	StatusReporter status.Reporter
 }
 
@@ -61,11 +54,11 @@ type userQuotaRow struct {
 func quotaFieldName(user ident.AccountID) string { return "room-" + string(user) }
 
 func (p *Pages) renderQuotaPage(q *page.Request, f *page.Form) error {
-	settings, err := p.QuotaStore.BoxSettings()
+	settings, err := p.Circle.BoxSettings()
 	if err != nil {
 		return err
 	}
-	accounts, err := p.QuotaStore.Accounts()
+	accounts, err := p.Circle.Accounts()
 	if err != nil {
 		return err
 	}
@@ -89,7 +82,7 @@ func (p *Pages) renderQuotaPage(q *page.Request, f *page.Form) error {
 }
 
 func (p *Pages) handleSaveQuotas(q *page.Request, f *page.Form) error {
-	accounts, err := p.QuotaStore.Accounts()
+	accounts, err := p.Circle.Accounts()
 	if err != nil {
 		return err
 	}

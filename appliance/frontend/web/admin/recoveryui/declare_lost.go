@@ -48,9 +48,9 @@ type removalProposal struct {
 // is false if the box was never a member of the circle, or if it is this box.
 func (p *Pages) buildDeclareLostBody(q *page.Request) (body declareLostBody, r status.Report, ok bool, err error) {
 	box := q.R.FormValue("box")
-	found, err := p.LossManager.PreviewDeclareLost(box, false)
+	found, err := p.Circle.PreviewDeclareLost(box, false)
 	if err != nil {
-		found, err = p.LossManager.PreviewDeclareLost(box, true)
+		found, err = p.Circle.PreviewDeclareLost(box, true)
 	}
 	if err != nil || found.Box.ID == q.BoxID {
 		return body, r, false, nil // no such box; the caller redirects to the list of boxes

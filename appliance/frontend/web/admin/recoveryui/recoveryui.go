@@ -5,7 +5,6 @@
 package recoveryui
 
 import (
-	"context"
 	"embed"
 	"slices"
 
@@ -15,30 +14,12 @@ import (
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
-	"redhen/provision/roster"
-	"redhen/raftnode/fsm/circlestate"
 )
 
 // Templates holds the HTML templates of this package.
 //
 //go:embed templates
 var Templates embed.FS
-
-// LossManager describes what the loss of a box means. [circle.Circle] implements it.
-type LossManager interface {
-	// PreviewDeclareLost looks up a box and the number of keepers who must sign that it is lost or, if
-	// stolen is true, that it was stolen.
-	PreviewDeclareLost(box string, stolen bool) (circle.DeclareLostPreview, error)
-	// SubstituteTakeoverSigners reports whether the keeper of this box has lost their signing key. If so,
-	// it also returns the keepers who may sign a takeover in that keeper's place.
-	SubstituteTakeoverSigners() (s circle.EligibleSigners, needed bool)
-	// ExposedCredentials lists the credentials that a stolen box created or knew. CredentialsAtRisk
-	// returns what a theft puts at risk for one account. ReviewExposedCredentials records a
-	// keeper's decisions to keep or revoke exposed credentials.
-	ExposedCredentials() []circle.ExposedCredential
-	CredentialsAtRisk(ident.AccountID, roster.Box) circle.CredentialRisk
-	ReviewExposedCredentials(ctx context.Context, keeper, password string, decisions []circlestate.ReviewCredential) error
-}
 
 // RejoinManager lists removed boxes that ask to rejoin the circle. It also reports forks, in
 // which two groups of houses have each continued the circle without the other. [rejoin.Manager]
@@ -50,21 +31,13 @@ type RejoinManager interface {
 	Fork() *rejoin.Fork
 }
 
-// StatusReporter reports what is known about the boxes. monitor.Monitor implements it.
-type StatusReporter interface {
-	Report(ctx context.Context) (status.Report, error)
-}
-
-var (
-	_ LossManager   = (*circle.Circle)(nil)
-	_ RejoinManager = (*rejoin.Manager)(nil)
-)
+var _ RejoinManager = (*rejoin.Manager)(nil)
 
 // Pages serves the recovery pages.
 type Pages struct {
-	LossManager    LossManager
+	Circle         *circle.Circle
 	RejoinManager  RejoinManager
-	StatusReporter StatusReporter
+	StatusReporter status.Reporter
 }
 
 // Routes returns the handlers and templates of the pages.

@@ -68,7 +68,7 @@ type lossConfirmationProgress struct {
 // lossConfirmationProgressOf returns the progress of declaring old lost. It returns false if old is no longer a
 // member of the circle.
 func (p *Pages) lossConfirmationProgressOf(q *page.Request, r status.Report, old roster.Box) (lossConfirmationProgress, bool) {
-	preview, err := p.LossManager.PreviewDeclareLost(string(old.ID), false)
+	preview, err := p.Circle.PreviewDeclareLost(string(old.ID), false)
 	if err != nil {
 		return lossConfirmationProgress{}, false
 	}

@@ -51,7 +51,7 @@ func (p *Pages) listOfflineHouses(q *page.Request, f *page.Form) (list []offline
 // without its lost houses. If not, referral is a message that says who may.
 func (p *Pages) canTakeOver(q *page.Request) (referral page.Message, ok bool) {
 	referral = page.Message{Title: q.Translate("takeover.ask"), Text: q.Translate("takeover.ask.text", "house", q.LocalBoxNames().House), Link: "/circle", LinkText: q.Translate("back.circle")}
-	substitutes, needed := p.LossManager.SubstituteTakeoverSigners()
+	substitutes, needed := p.Circle.SubstituteTakeoverSigners()
 	switch {
 	case !needed:
 		return referral, q.IsKeeperOfThisBox()

@@ -32,7 +32,7 @@ type credentialReviewItem struct {
 // reviewItems returns the credentials that a stolen box exposed and that a keeper has yet to keep
 // or revoke, newest first.
 func (p *Pages) reviewItems(q *page.Request) (items []credentialReviewItem) {
-	for _, e := range p.LossManager.ExposedCredentials() {
+	for _, e := range p.Circle.ExposedCredentials() {
 		if e.IsRevoked {
 			continue
 		}
@@ -80,7 +80,7 @@ func (p *Pages) handleTheftReview(q *page.Request, f *page.Form) error {
 			}
 		}
 	}
-	if err := p.LossManager.ReviewExposedCredentials(q.R.Context(), q.UserSession.LoginName, f.Get("password"), decisions); err != nil {
+	if err := p.Circle.ReviewExposedCredentials(q.R.Context(), q.UserSession.LoginName, f.Get("password"), decisions); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
 	return q.RedirectWithMessage(TheftReviewPath, q.Translate("review.done"))
@@ -107,7 +107,7 @@ func (p *Pages) theftCards(q *page.Request, _ status.Report) (list []page.Action
 		return list
 	}
 	house, _ := r.House(last.House)
-	risk := p.LossManager.CredentialsAtRisk(q.UserSession.Account, last)
+	risk := p.Circle.CredentialsAtRisk(q.UserSession.Account, last)
 	if text := p.describeOwnExposure(q, risk); text != "" {
 		head := i18n.Capitalize(q.Translate("theft.head", "place", q.Translator.FormatBoxAndHouse(last.Name, house.Name)))
 		list = append(list, page.ActionCard{Key: "theft " + string(last.ID), Heading: head, Text: text, ButtonPath: "/me", ButtonLabel: q.Translate("theft.button")})
@@ -122,7 +122,7 @@ func (p *Pages) theftCards(q *page.Request, _ status.Report) (list []page.Action
 // stolen, and what the user should check.
 func (p *Pages) describeOwnExposure(q *page.Request, risk circle.CredentialRisk) string {
 	own := map[circlestate.CredentialKind][]string{}
-	for _, e := range slices.DeleteFunc(p.LossManager.ExposedCredentials(), func(e circle.ExposedCredential) bool { return e.Ref.Account != q.UserSession.Account }) {
+	for _, e := range slices.DeleteFunc(p.Circle.ExposedCredentials(), func(e circle.ExposedCredential) bool { return e.Ref.Account != q.UserSession.Account }) {
 		if e.Ref.Kind != circlestate.CredClientSecret || e.IsRevoked { // keepers review the other client secrets
 			own[e.Ref.Kind] = append(own[e.Ref.Kind], "“"+e.Title+"”")
 		}

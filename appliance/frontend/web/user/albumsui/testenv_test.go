@@ -65,11 +65,11 @@ func newTestHouse(t *testing.T, b *appliancetest.Box) *testHouse {
 	photos := &photosui.Pages{Library: b.PhotoLibrary(), SpaceOpener: h, FilePages: files, Albums: &albums, Reactions: album.NewReactionStore(albums, time.Now)}
 	var err error
 	h.server, err = web.New(web.Config{
-		BoxID: b.ID(), Operations: b.Operations(), Circle: c, AccountService: c, InvitationService: c, SettingsService: c, BoxInviter: c.Inviter(), SessionService: b.Authenticator(), StatusReporter: monitor, SpaceOpener: h, ClaimGuard: web.NewClaimPolicy("", 0, nil),
+		BoxID: b.ID(), Operations: b.Operations(), Circle: c, CircleRecords: c, BoxInviter: c.Inviter(), SessionService: b.Authenticator(), StatusReporter: monitor, SpaceOpener: h, ClaimGuard: web.NewClaimPolicy("", 0, nil),
 	}, web.Features{
 		FilePages: files, PhotoPages: photos, Routes: []page.Routes{albumsui.New(photos, time.Now).Routes()},
 		ConnectPages:  &connectui.Pages{}, // no test opens these pages
-		RecoveryPages: &recoveryui.Pages{LossManager: c, RejoinManager: b.RejoinManager(), StatusReporter: monitor},
+		RecoveryPages: &recoveryui.Pages{Circle: c, RejoinManager: b.RejoinManager(), StatusReporter: monitor},
 	})
 	if err != nil {
 		t.Fatal(err)

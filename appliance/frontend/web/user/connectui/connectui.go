@@ -5,13 +5,13 @@ package connectui
 
 import (
 	"cmp"
-	"context"
 	"embed"
 	"net/netip"
 	"net/url"
 	"strings"
 
 	"redhen/appliance/account"
+	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/raftnode/fsm/circlestate"
@@ -24,13 +24,6 @@ var Templates embed.FS
 
 const stylesheet = "connect.css"
 
-// AppPasswordStore gives an app password to a client that asks for one in a login flow.
-// [circle.Circle] implements it.
-type AppPasswordStore interface {
-	ApproveLoginFlow(ctx context.Context, login string, k account.LoginFlow, replaceID string) error
-	LoginFlowStatus(login string, k account.LoginFlow) (answered, mine bool, err error)
-}
-
 // AccountFinder looks up the accounts of the circle. [circle.Circle] implements it.
 type AccountFinder interface {
 	Account(login string) (circlestate.Account, error)
@@ -38,24 +31,12 @@ type AccountFinder interface {
 	Partitioned() bool
 }
 
-// LoginFlowService runs the login flows in which clients ask for access. See [account.LoginFlow].
-type LoginFlowService interface {
-	StartLoginFlow(userAgent string) (token, link string)
-	ParseLoginFlow(link string) (account.LoginFlow, error)
-	CollectAppPassword(token string) (login, password string, err error)
-}
-
-// StatusReporter reports how many houses store a user's files. monitor.Monitor implements it.
-type StatusReporter interface {
-	Report(ctx context.Context) (status.Report, error)
-}
-
 // Pages serves the pages for connecting clients. All fields are required.
 type Pages struct {
-	AppPasswords  AppPasswordStore
+	AppPasswords  *circle.Circle
 	AccountFinder AccountFinder
-	LoginFlows    LoginFlowService
-	Status        StatusReporter
+	LoginFlows    *account.Authenticator
+	Status        status.Reporter
 	// PublicDomain returns the public host[:port] of the circle, or an empty string while the
 	// circle has no working domain name.
 	PublicDomain func() string

@@ -1,25 +1,14 @@
 package filesui
 
 import (
-	"context"
 	"net/url"
 	"slices"
 
-	"redhen/appliance/account"
 	"redhen/appliance/account/cookie"
 	"redhen/appliance/files/trash"
 	"redhen/appliance/frontend/page"
-	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )
-
-// Authenticator checks the password or passkey with which a user confirms that content is to be
-// erased at once. [account.Authenticator] implements it.
-type Authenticator interface {
-	Login(ctx context.Context, name, password string) (string, account.Session, error)
-	IsConfirmation(code string, id ident.AccountID) bool
-	UseConfirmation(code string, id ident.AccountID) bool
-}
 
 // erasePrompt is the template data of the part of a form that asks for the password or a passkey.
 type erasePrompt struct {

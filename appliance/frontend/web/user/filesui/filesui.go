@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"redhen/appliance/account"
 	"redhen/appliance/feature/album"
 	"redhen/appliance/feature/bucket"
 	"redhen/appliance/feature/organizer"
@@ -61,7 +62,7 @@ type Config struct {
 	AccountLister AccountLister
 	Status        StatusReporter
 	TrashPurger   trash.Purger
-	Authenticator Authenticator
+	Authenticator *account.Authenticator
 	MonotonicNow  func() time.Time // clock for the expiry of cached listings and uploads
 
 	// Albums holds the albums of the circle. If it is nil, users have only their own files.

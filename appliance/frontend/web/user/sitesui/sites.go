@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"slices"
 
+	"redhen/appliance/circle"
 	"redhen/appliance/feature/photos"
 	"redhen/appliance/feature/sharedspace"
 	"redhen/appliance/feature/site"
@@ -57,15 +58,9 @@ type FrontendDeps struct {
 	SiteAccessGate *access.Gate
 	FilePages      *filesui.Pages
 	SpaceOpener    filesui.SpaceOpener
-	BoxSettings    BoxSettingsUpdater
+	BoxSettings    *circle.Circle
 	// WorkingDomain returns the public domain of the circle, or "" while it has none that works.
 	WorkingDomain func() string
-}
-
-// BoxSettingsUpdater stores the settings that the keeper of this box chooses. [circle.Circle]
-// implements it.
-type BoxSettingsUpdater interface {
-	UpdateBoxSettings(ctx context.Context, by ident.AccountID, change func(*circlestate.BoxSettings)) error
 }
 
 // Pages serves the site management pages. It is safe for concurrent use.
