@@ -38,17 +38,6 @@ const (
 	thumbnailBatchSize = 32
 )
 
-// SyncNow immediately does the work that Run does in the background for a space that this box
-// holds. It reads the metadata of all photos, obtains their thumbnails, and erases the thumbnails
-// of permanently deleted files.
-func (l *Library) SyncNow(ctx context.Context, fs *space.FS) error {
-	for {
-		if _, err := l.runSyncPass(ctx, fs, syncPass{}); !errors.Is(err, errRescanNeeded) {
-			return err
-		}
-	}
-}
-
 // runSyncPass scans a space once, erases obsolete thumbnails, and obtains the missing metadata and
 // thumbnails. It does nothing if the previous pass, last, left no work undone and the space has not
 // changed since.

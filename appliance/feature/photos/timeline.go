@@ -19,14 +19,10 @@ type (
 	// Photo is one photo or video together with its companion files, such as a Live Photo video or
 	// a raw file.
 	Photo = timeline.Photo
-	// MonthRange is the range of a timeline that falls in one calendar month.
-	MonthRange = timeline.MonthRange
 	// Filter selects photos.
 	Filter = timeline.Filter
 	// SearchLabels holds the camera names and albums that a search needs.
 	SearchLabels = timeline.SearchLabels
-	// DuplicateGroup is a set of files with identical content.
-	DuplicateGroup = timeline.DuplicateGroup
 )
 
 const (

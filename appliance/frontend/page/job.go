@@ -3,8 +3,6 @@ package page
 import (
 	"context"
 	"sync"
-
-	"redhen/provision/ident"
 )
 
 // Job is a background task that outlasts the request that starts it, such as a simulated outage of
@@ -22,7 +20,6 @@ type Job[S any] struct {
 // JobState is a snapshot of the progress of a Job.
 type JobState[S any] struct {
 	Started, Running bool
-	StartedBy        ident.AccountID // the user who started the job
 	Progress         S
 	// Err is the error with which the job ended. It is nil while the job runs and after it has
 	// succeeded.
@@ -36,7 +33,7 @@ func (j *Job[S]) Start(q *Request, initial S, fn func(ctx context.Context, repor
 	started := false
 	j.update(func(d *JobState[S]) {
 		if started = !d.Running; started {
-			*d = JobState[S]{Started: true, Running: true, StartedBy: q.UserSession.Account, Progress: initial}
+			*d = JobState[S]{Started: true, Running: true, Progress: initial}
 		}
 	})
 	if !started {

@@ -74,12 +74,10 @@ func (p *ClaimPolicy) Check(from netip.Addr, code string) error {
 type claimBody struct {
 	NeedsSetupCode bool
 	HasWifi        bool // the box has a Wi-Fi adapter whose network can be chosen
-	// CurrentCircle describes the circle that the box already belongs to.
-	CurrentCircle page.BoxNames
 }
 
 func (q *request) newClaimBody() claimBody {
-	return claimBody{HasWifi: q.cfg.WifiController != nil, NeedsSetupCode: q.cfg.ClaimGuard.NeedsCode(q.ClientAddr()), CurrentCircle: q.LocalBoxNames()}
+	return claimBody{HasWifi: q.cfg.WifiController != nil, NeedsSetupCode: q.cfg.ClaimGuard.NeedsCode(q.ClientAddr())}
 }
 
 func (q *request) handleClaimPage() error {
