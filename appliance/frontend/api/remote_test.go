@@ -174,6 +174,8 @@ func TestRemoteClient_VerifiesCertificateAndReusesConnection(t *testing.T) {
 	if wantMessage(t, Restart.Run(t.Context(), client, None{}), "certificate is not valid"); requests.Load() > 0 {
 		t.Error("the password was sent")
 	}
+	client = box.client() // the first client's goroutines may still read its settings
+	client.remote.isInternet = netip.Addr.IsLoopback
 	client.remote.tlsConfig = box.Client().Transport.(*http.Transport).TLSClientConfig
 	client.remote.pool.MaxConnsPerHost = 1 // a request must not overtake the return of the connection
 	for range 3 {
