@@ -67,6 +67,9 @@ func (s *Space) cancelDeletedFiles() {
 			exists, isLive := v.NodeState(out.Node)
 			isCanceled := out.Node == catalog.RootNodeID // a power cut has brought back a canceled write
 			deletion := loneDeletionOf(p, out)
+			if hasUnseenWaiter(v, p) { // that write may restore the file, so the next call decides
+				continue
+			}
 			isHeld := isVisible && exists && !isLive && deletion != nil
 			markForDeletedFile(p, isHeld)
 			switch {
@@ -92,6 +95,15 @@ func (s *Space) cancelDeletedFiles() {
 		return
 	}
 	s.parked.cancel(replacements)
+}
+
+// hasUnseenWaiter reports whether a write waits for p that v does not show yet, because it is newer
+// than v or not yet journaled.
+func hasUnseenWaiter(v readView, p *outbox.PendingWrite) bool {
+	return slices.ContainsFunc(p.Waiters(), func(w *outbox.PendingWrite) bool {
+		_, isVisible := v.WriteOutcome(w.ID)
+		return !isVisible && !w.IsTrashOnly()
+	})
 }
 
 // loneDeletionOf returns the write that deletes the file of p, provided that neither write changes
