@@ -87,8 +87,12 @@ func TestPhotoImport_ImportsAndUndoesStoredTakeout(t *testing.T) {
 	b.PostForm(at + "/stop")
 	waitForImportPage(t, b, at, "Imported from Google Takeout 2026-03-04", "/undo/"+id)
 	waitForImportPage(t, b, at+"/undo/"+id, "Undo this import?")
-	b.PostForm(at + "/undo/" + id)
-	waitForImportPage(t, b, at, "Import undone", "deleted. You can restore them for 30 days.")
+	// The result is shown only once. If the undo is quick, that is on the page after the form.
+	result := html.UnescapeString(b.PostForm(at + "/undo/" + id).Body)
+	if !strings.Contains(result, "Import undone") {
+		result = html.UnescapeString(waitForImportPage(t, b, at, "Import undone"))
+	}
+	pagetest.Want(t, result, "deleted. You can restore them for 30 days.")
 	b.Get(at).WantNo("@bring.undone.head")
 }
 
