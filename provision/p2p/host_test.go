@@ -50,9 +50,13 @@ func openStreams(t *testing.T, disabled func(netip.AddrPort) ma.Multiaddr, n int
 		h.libp2pHost.Network().(*swarm.Swarm).ListenClose(disabled(netip.AddrPortFrom(loopbackIP, uint16(h.Port()))))
 	}
 	b.Handle("/test/echo/1", AllowMembers, echoHandler)
-	formCircle(t, a, b)
-	startHost(t, a)
-	startHost(t, b)
+	a.AddAddrHints(b.Self(), b.Addrs()...) // only a dials, so that the streams have one connection
+	for _, h := range []*Host{b, a} {
+		if err := h.SetMembers(membersOf(a, b)); err != nil {
+			t.Fatal(err)
+		}
+		startHost(t, h)
+	}
 	waitForDirectLink(t, a, b)
 	var streams []Stream
 	for range n {
