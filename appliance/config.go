@@ -67,6 +67,10 @@ type Config struct {
 	// visitors. No visitor then counts as being at home.
 	IsBehindProxy bool
 
+	// ContainerRuntimeDir is the directory of the programs that run containers. If it is empty, the
+	// box stores hosted services but does not run them.
+	ContainerRuntimeDir string
+
 	UpdatePollInterval time.Duration // time between checks of the peers' releases; 0 means 10 minutes
 
 	InheritanceDelay time.Duration    // uptime between a fully signed claim that the keeper has died and the transfer to the heir; 0 means 30 days

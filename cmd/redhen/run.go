@@ -43,7 +43,7 @@ type runFlags struct {
 	certCheckInterval                time.Duration
 	behindProxy                      string
 	fallbackIssuer                   string
-	bootDir                          string
+	bootDir, containerRuntimeDir     string
 	p2pPort                          int
 	relays                           []string
 	noLAN, exitWithParent            bool
@@ -69,6 +69,7 @@ func (a *app) runCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&f.enableUpdates, "updates", false, "accept signed updates from the keeper and from other boxes, and roll back a failed update")
 	cmd.Flags().BoolVar(&f.isSupervisedChild, "started", false, "this process was started by the update supervisor")
 	cmd.Flags().StringVar(&f.behindProxy, "behind-proxy", "auto", "yes if a proxy or a container's network hides visitors' addresses, so that nobody counts as being at home (auto = in redhen's container without host networking)")
+	cmd.Flags().StringVar(&f.containerRuntimeDir, "container-runtime", "", "directory with crun and catatonit, with which the box runs hosted services; needs root")
 	cmd.Flags().StringVar(&f.listenIP, "listen", "", "IP address on which to listen for other boxes (default all)")
 	cmd.Flags().BoolVar(&f.noLAN, "no-lan", false, "do not use mDNS, port mapping or the public directories")
 	cmd.Flags().StringSliceVar(&f.relays, "relay", nil, "relay to use, as NAME@ADDRESS:PORT printed by redhen relay; it is shared with the circle's other boxes")
@@ -115,7 +116,7 @@ func (f runFlags) publicHTTPSAddr() (addr string, optional bool) {
 func (f runFlags) config(dir string, logOutput io.Writer) (appliance.Config, error) {
 	cfg := appliance.Config{StateDir: dir, HTTPAddr: f.httpAddr, CertCheckInterval: f.certCheckInterval, P2PPort: f.p2pPort, BootDir: f.bootDir, EnableMDNSAndPortMapping: !f.noLAN, SecondVoterDelay: f.voterPromotionDelay, AbsenceHour: f.absenceHour, AlertHour: f.alertDelay}
 	cfg.HTTPSAddr, cfg.IsHTTPSOptional = f.publicHTTPSAddr()
-	cfg.FallbackIssuer = f.fallbackIssuer
+	cfg.FallbackIssuer, cfg.ContainerRuntimeDir = f.fallbackIssuer, f.containerRuntimeDir
 	if runtime.GOOS != "linux" && (f.manageWifi || f.useScreenAndLED || f.enableUpdates) {
 		return cfg, &usageError{errors.New("--wifi, --panel and --updates work only on Linux")}
 	}

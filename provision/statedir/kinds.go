@@ -114,6 +114,8 @@ func FileKinds() []FileKind {
 		{Name: "strangers", PathPattern: PublicDHTSwitchFile, Description: "whether strangers may help the boxes to find each other", BackupPolicy: BackedUpPermanent, isNeededWhileLocked: true},
 		{Name: "visitors", PathPattern: ServeVisitorsSwitchFile, Description: "whether this box serves visitors, or only passes them on", BackupPolicy: BackedUpPermanent},
 		{Name: "keeper share", PathPattern: KeeperShareFile, Description: "the percentage of the disk that is reserved for the keeper", BackupPolicy: BackedUpPermanent},
+		{Name: "hosting", PathPattern: HostingConsentFile, Description: "the services that the keeper allows to run on this box", BackupPolicy: BackedUpRemovable},
+		{Name: "service disk", PathPattern: ServicesDir + "/*", Description: "the working copy of a hosted service's image or data, or the ID of its run"},
 		{Name: "imports", PathPattern: PhotoImportJobsFile, Description: "the imports of photos that this box is doing, and how the last ones ended", BackupPolicy: BackedUpRemovable},
 		{Name: "import spool", PathPattern: ImportSpoolPrefix + "*", Description: "a temporary file for a calendar or contacts import, which is unlinked right after its creation", IsTransient: true},
 		{Name: "upload", PathPattern: UploadsDir + "/*", Description: "the checkpoint from which an unfinished upload resumes", IsTransient: true},

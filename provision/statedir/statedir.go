@@ -37,6 +37,7 @@ const (
 	VoltageDropsFile        = "voltage"
 	SetupLanguageFile       = "language"
 	KeeperShareFile         = "keeper-share"
+	HostingConsentFile      = "hosting"
 	RequestedDomainFile     = "wished-name"
 	AuditOutboxFile         = "audit-outbox"
 	ReportedAlertsFile      = "told"
@@ -62,6 +63,7 @@ const (
 	ThumbnailsDir     = "prints"
 	UpdatesDir        = "update"
 	UploadsDir        = "uploads"
+	ServicesDir       = "services"
 	ProgramsDir       = "programs"
 	PreResetDirPrefix = "former-" // followed by a date
 )

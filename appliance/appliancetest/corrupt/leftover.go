@@ -88,6 +88,8 @@ func leftoverRecipes() map[string]leftoverRecipe {
 		"program":       {pathTemplate: path.Join(statedir.ProgramsDir, "redhen-1"), content: "an old executable"},
 		"import spool":  {pathTemplate: statedir.ImportSpoolPrefix + "1", content: "half a calendar"},
 		"upload":        {pathTemplate: path.Join(statedir.UploadsDir, statedir.UserUploadPrefix+"1"), content: "half a checkpoint"},
+		"hosting":       {content: `[]`},
+		"service disk":  {pathTemplate: path.Join(statedir.ServicesDir, "1.run"), content: "half an ID"},
 		"crash":         {content: "panic: on another day\n"},
 		"self-test":     {pathTemplate: statedir.SelfTestFile, content: `{"started":"1999-01-01T00:00:00Z"}`},
 		"socket":        {content: "no socket"},
