@@ -81,6 +81,10 @@ func (a *Authenticator) issueToken(user circlestate.Account, host string, sessio
 	return encodeToken(a.cfg.BoxKey, c), s
 }
 
+// ID returns the number that distinguishes the session from the other sessions of its account. It
+// is not secret, and stays the same when the session is renewed.
+func (s Session) ID() uint32 { return s.id }
+
 // MaxAge returns how many seconds a browser may keep the session cookie after receiving it. The
 // value is a duration rather than a date, because the clock of a box may be years behind the
 // browser's.

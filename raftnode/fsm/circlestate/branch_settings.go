@@ -128,6 +128,7 @@ func (b *branchDiff) mergeSite(m, t Space) {
 			RedirectURIs:     pick(side(settingRedirectURIs), m.Site.Service, old.Service, strict).RedirectURIs,
 			ClientSecretHash: pick(side(settingClientSecret), m.Site.Service, old.Service, strict).ClientSecretHash,
 		}
+		b.mergeLoginOptions(site.Service, m.Site.Service, old.Service, side)
 	}
 	domains := old.Domains
 	switch {

@@ -34,6 +34,13 @@ type Service struct {
 	RedirectURIs []string `cbor:"1,keyasint,omitempty"`
 	// ClientSecretHash is zero while the service has no client secret.
 	ClientSecretHash [32]byte `cbor:"2,keyasint"`
+	// IsPublicClient lets the program log users in with PKCE and no secret. This field and the next
+	// two require LoginOptionsMinFormatLevel.
+	IsPublicClient bool `cbor:"3,keyasint,omitempty"`
+	// LogoutURIs are the addresses to which a logout may return. They have the limits of RedirectURIs.
+	LogoutURIs []string `cbor:"4,keyasint,omitempty"`
+	// HonorsScopes is set when a service is created. Without it, every login releases all claims.
+	HonorsScopes bool `cbor:"5,keyasint,omitempty"`
 }
 
 // AccessKey is a credential for signing S3 requests.
@@ -118,10 +125,10 @@ func (s *Service) check() error {
 	if s == nil {
 		return nil
 	}
-	if len(s.RedirectURIs) > MaxRedirectURIs {
+	if max(len(s.RedirectURIs), len(s.LogoutURIs)) > MaxRedirectURIs {
 		return errOutOfBounds
 	}
-	for _, uri := range s.RedirectURIs {
+	for _, uri := range slices.Concat(s.RedirectURIs, s.LogoutURIs) {
 		if uri == "" || len(uri) > MaxRedirectURILen || strings.ContainsFunc(uri, func(r rune) bool { return r <= ' ' || r > '~' }) {
 			return fmt.Errorf("%.64q is not a valid redirect URI", uri)
 		}

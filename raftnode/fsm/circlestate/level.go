@@ -115,6 +115,9 @@ func (s *Space) requiredLevel() uint64 {
 	if s != nil && s.FormerName != "" {
 		return ThreeWayMergeMinFormatLevel
 	}
+	if s.hasLoginOptions() {
+		return LoginOptionsMinFormatLevel
+	}
 	if s != nil && slices.ContainsFunc(s.Members, func(m SpaceMember) bool { return m.CanEdit }) {
 		return ShareMinFormatLevel
 	}

@@ -29,6 +29,8 @@ const (
 	settingSharedFolder = 'f'
 	settingShareMember  = 'g' // followed by the folder's node ID and the account ID
 	settingClientSecret = 'k'
+	settingLogoutURIs   = 'L'
+	settingPublicClient = 'P'
 	settingRedirectURIs = 'r'
 	settingTitle        = 't'
 )
@@ -110,6 +112,8 @@ func spaceSettings(s Space) settings {
 	}
 	if s.IsService() {
 		set(settingRedirectURIs, s.Site.Service.RedirectURIs)
+		set(settingLogoutURIs, s.Site.Service.LogoutURIs)
+		set(settingPublicClient, s.Site.Service.IsPublicClient)
 		set(settingClientSecret, s.Site.Service.ClientSecretHash)
 	}
 	return all
