@@ -17,8 +17,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// userClaims describes a user in the ID token and at the userinfo endpoint.
-type userClaims struct {
+// Claims describes a user in the ID token and at the userinfo endpoint.
+type Claims struct {
 	Subject  ident.AccountID `json:"sub"`
 	Username string          `json:"preferred_username"`
 	Name     string          `json:"name"`
@@ -31,7 +31,7 @@ type userClaims struct {
 
 // idTokenClaims is the payload of an ID token (OpenID Connect Core §2).
 type idTokenClaims struct {
-	userClaims
+	Claims
 	Issuer   string `json:"iss"`
 	Audience string `json:"aud"`
 	IssuedAt int64  `json:"iat"`
@@ -40,10 +40,10 @@ type idTokenClaims struct {
 	Nonce    string `json:"nonce,omitempty"`
 }
 
-func (p *Provider) newIDTokenClaims(client service.Service, g grant, user userClaims) idTokenClaims {
+func (p *Provider) newIDTokenClaims(client service.Service, g grant, user Claims) idTokenClaims {
 	now := p.cfg.Now()
 	return idTokenClaims{
-		userClaims: user, Issuer: p.cfg.Issuer(), Audience: client.Name, Nonce: g.nonce,
+		Claims: user, Issuer: p.cfg.Issuer(), Audience: client.Name, Nonce: g.nonce,
 		IssuedAt: now.Unix(), Expires: now.Add(IDTokenLifetime).Unix(), AuthTime: max(g.authTime.Unix(), 0),
 	}
 }
@@ -54,7 +54,7 @@ func accessTokenScope(s service.Service) string { return fmt.Sprintf("oidc useri
 
 // claimsForTicket returns the user of an access token's ticket and the ticket's expiry. The error
 // matches [account.ErrInvalidSession] if the user has logged out or may no longer use the service.
-func (p *Provider) claimsForTicket(s service.Service, ticket string) (c userClaims, expires time.Time, err error) {
+func (p *Provider) claimsForTicket(s service.Service, ticket string) (c Claims, expires time.Time, err error) {
 	session, err := p.cfg.Authenticator.VerifyScopedTicket(ticket, accessTokenScope(s), AccessTokenLifetime)
 	if err != nil {
 		return c, expires, err
@@ -62,16 +62,17 @@ func (p *Provider) claimsForTicket(s service.Service, ticket string) (c userClai
 	if !s.IsVisibleTo(session.Account) {
 		return c, expires, account.ErrInvalidSession
 	}
-	c, err = p.describeUser(s, session.Account)
+	c, err = p.Claims(s, session.Account)
 	return c, session.Issued.Add(AccessTokenLifetime), err
 }
 
-func (p *Provider) describeUser(s service.Service, id ident.AccountID) (userClaims, error) {
+// Claims returns all that a service may learn about a user. It does not check the user's access.
+func (p *Provider) Claims(s service.Service, id ident.AccountID) (Claims, error) {
 	issuer, err := url.Parse(p.cfg.Issuer())
 	if err != nil {
-		return userClaims{}, err
+		return Claims{}, err
 	}
-	c := userClaims{Subject: id, Email: string(id) + "@" + issuer.Hostname(), EmailVerified: true, Groups: []string{}}
+	c := Claims{Subject: id, Email: string(id) + "@" + issuer.Hostname(), EmailVerified: true, Groups: []string{}}
 	if s.HasEditor(id) {
 		c.Groups = append(c.Groups, "managers")
 	}
@@ -88,7 +89,7 @@ func (p *Provider) describeUser(s service.Service, id ident.AccountID) (userClai
 
 func (p *Provider) handleUserInfo(w http.ResponseWriter, r *http.Request) error {
 	name, ticket, _ := strings.Cut(bearerToken(w, r), ".")
-	var user userClaims
+	var user Claims
 	s, err := p.cfg.Services.ByName(name)
 	if err == nil {
 		user, _, err = p.claimsForTicket(s, ticket)
