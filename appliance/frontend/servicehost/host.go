@@ -130,6 +130,7 @@ func (h *Host) admit(c tunnel.Credentials) (*connectedRunner, error) {
 		return nil, errTooManyRunners
 	}
 	agent := &lease.Agent{Bucket: h.cfg.Bucket(s.ID), Box: h.box, RunnerID: token.ID, Owner: token.Owner}
+	agent.Runners = func(ctx context.Context) []lease.RunnerStatus { return h.Runners(ctx, s.ID) }
 	return &connectedRunner{credentials: c, service: s.ID, agent: agent}, nil
 }
 

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -15,24 +14,20 @@ import (
 )
 
 const (
-	dialTimeout  = 5 * time.Second
-	probeTimeout = time.Second
+	dialTimeout = 5 * time.Second
 	// lingerTimeout is how long a response may continue after the client has closed its side.
 	lingerTimeout = 5 * time.Second
 )
 
 // boxClient maintains the tunnel to the box.
 type boxClient struct {
-	cfg  Config
-	conn atomic.Pointer[tunnel.Conn] // nil before the first connection
-
-	isProgramRunning atomic.Bool // the port is probed only while this is set
-	hasProbeFailed   bool
+	cfg         Config
+	conn        atomic.Pointer[tunnel.Conn] // nil before the first connection
+	dialProgram func(context.Context) (net.Conn, error)
 }
 
 // call sends a request to the box, and connects first if necessary. Calls must not overlap.
 func (b *boxClient) call(req lease.Request) (tunnel.Reply, error) {
-	req.IsListening = req.Op == lease.OpRenew && b.probeProgram()
 	if conn := b.conn.Load(); conn != nil && !conn.IsClosed() {
 		return conn.Call(req)
 	}
@@ -45,28 +40,6 @@ func (b *boxClient) call(req lease.Request) (tunnel.Reply, error) {
 	b.conn.Store(conn)
 	go forwardConnections(conn, b.dialProgram) // returns when the tunnel closes
 	return conn.Call(req)
-}
-
-func (b *boxClient) dialProgram(ctx context.Context) (net.Conn, error) {
-	return new(net.Dialer).DialContext(ctx, "tcp", "127.0.0.1:"+strconv.Itoa(b.cfg.Port))
-}
-
-// probeProgram reports whether the program's port accepts a connection, and logs when that changes.
-func (b *boxClient) probeProgram() bool {
-	if !b.isProgramRunning.Load() {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
-	defer cancel()
-	conn, err := b.dialProgram(ctx)
-	switch {
-	case err != nil && !b.hasProbeFailed:
-		b.cfg.Logger.Warn("the program is not listening; unless it is starting or stopping, check --port", "err", err)
-	case err == nil && b.hasProbeFailed:
-		b.cfg.Logger.Info("the program is listening")
-	}
-	b.hasProbeFailed = err != nil
-	return err == nil && conn.Close() == nil
 }
 
 func (b *boxClient) openStream(ctx context.Context) (net.Conn, error) {

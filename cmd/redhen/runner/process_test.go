@@ -3,10 +3,8 @@ package runner
 import (
 	"context"
 	"io"
-	"log/slog"
 	"os"
 	"os/exec"
-	"strings"
 	"syscall"
 	"testing"
 )
@@ -41,17 +39,6 @@ func TestRunProcessGroup_StopsOrKills(t *testing.T) {
 		cmd.Stdout.(io.Closer).Close()
 		if got, _ := io.ReadAll(output); string(got) != want {
 			t.Errorf("kill = %v: output %q, want %q", isKill, got, want)
-		}
-	}
-}
-
-func TestProbeProgram_WarnsOnlyWhileProgramRuns(t *testing.T) {
-	for _, isRunning := range []bool{false, true} {
-		var log strings.Builder
-		box := &boxClient{cfg: Config{Port: -1, Logger: slog.New(slog.NewTextHandler(&log, nil))}} // every dial fails
-		box.isProgramRunning.Store(isRunning)
-		if box.probeProgram() || strings.Contains(log.String(), "check --port") != isRunning {
-			t.Errorf("running = %v: the probe succeeded, or the log is wrong: %q", isRunning, &log)
 		}
 	}
 }

@@ -6,7 +6,6 @@ package runner
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"fmt"
 	"io"
 	"log/slog"
@@ -16,6 +15,7 @@ import (
 	"strconv"
 	"strings"
 
+	"redhen/appliance/feature/service/supervisor"
 	"redhen/appliance/feature/service/tunnel"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
@@ -31,6 +31,8 @@ type Config struct {
 	Port           int         // where the program serves HTTP on the loopback address
 	Stdout, Stderr io.Writer   // receive the program's output
 	Logger         *slog.Logger
+
+	SkipsHealthCheck bool // optional: never treat the program as hung
 }
 
 // Run runs the runner until ctx is done. It then stops the program, releases the lease and returns
@@ -50,17 +52,22 @@ func Run(ctx context.Context, cfg Config) error {
 	box := &boxClient{cfg: cfg}
 	defer box.close()
 	go forwardConnections(s3Listener, box.openStream) // returns when the listener is closed
-	s := &supervisor{call: box.call, dirs: runDirs(cfg.Dir), uptime: uptime, log: cfg.Logger, secret: rand.Text()}
-	s.execute = func(stop, kill context.Context, g grant) error {
+	dirs := runDirs(cfg.Dir)
+	s := &supervisor.Supervisor{Call: box.call, Runs: dirs, Logger: cfg.Logger}
+	box.dialProgram = s.DialProgram
+	s.Execute = func(stop, kill context.Context, g supervisor.Grant) error {
 		cmd := exec.Command(cfg.Command[0], cfg.Command[1:]...)
-		cmd.Dir, cmd.Stdout, cmd.Stderr = s.dirs.path(g.runID), cfg.Stdout, cfg.Stderr
+		cmd.Dir, cmd.Stdout, cmd.Stderr = dirs.path(g.RunID), cfg.Stdout, cfg.Stderr
 		cmd.Env = append(slices.DeleteFunc(cmd.Environ(), isForOtherEndpoint), cfg.environment(g.Reply)...)
-		cmd.Env = append(cmd.Env, s3Environment(s3Listener.Addr(), g.runID, s.secret)...)
-		box.isProgramRunning.Store(true)
-		defer box.isProgramRunning.Store(false)
+		cmd.Env = append(cmd.Env, s3Environment(s3Listener.Addr(), g.RunID, g.Secret)...)
+		g.Started(supervisor.Program{Dial: cfg.dialProgram, SkipsHealthCheck: cfg.SkipsHealthCheck})
 		return runProcessGroup(stop, kill, cmd)
 	}
-	return s.run(ctx)
+	return s.Run(ctx)
+}
+
+func (cfg Config) dialProgram(ctx context.Context) (net.Conn, error) {
+	return new(net.Dialer).DialContext(ctx, "tcp", "127.0.0.1:"+strconv.Itoa(cfg.Port))
 }
 
 // isForOtherEndpoint reports whether an inherited variable would keep an AWS SDK from using the

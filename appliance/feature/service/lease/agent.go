@@ -3,6 +3,7 @@ package lease
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -34,6 +35,9 @@ type Agent struct {
 	Box      ident.BoxID     // the local box
 	RunnerID string          // the ID of the runner's token
 	Owner    ident.AccountID // the owner of that token
+	// Runners returns the runners of the service at all boxes that answer in time. If it is nil,
+	// a runner whose program keeps failing always releases the lease.
+	Runners func(context.Context) []RunnerStatus
 
 	seen       observation
 	yieldUntil time.Time
@@ -60,6 +64,8 @@ func (a *Agent) Handle(ctx context.Context, req Request) (Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
 	held, err := a.execute(ctx, req)
+	hasNoStandby := held && req.Failure != "" && a.Runners != nil &&
+		!slices.ContainsFunc(a.Runners(ctx), func(r RunnerStatus) bool { return r.State == StateStandby })
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.lastRequest = req
@@ -71,7 +77,7 @@ func (a *Agent) Handle(ctx context.Context, req Request) (Reply, error) {
 	default:
 		a.heldUntil, a.shouldHandOver = time.Time{}, false
 	}
-	return Reply{IsHeld: held, ShouldHandOver: a.shouldHandOver}, nil
+	return Reply{IsHeld: held, ShouldHandOver: a.shouldHandOver, HasNoStandby: hasNoStandby}, nil
 }
 
 func (a *Agent) execute(ctx context.Context, req Request) (held bool, err error) {
@@ -160,7 +166,10 @@ func (a *Agent) writeIf(ctx context.Context, c catalog.ObjectCondition, w raftno
 // MayServe reports whether visitors may reach the runner's program. That ends as soon as the box is
 // cut off from a majority that could start another run, because their changes would be lost.
 func (a *Agent) MayServe() bool {
-	return a.Status().State == StateRunning && (!a.Bucket.Partitioned() || a.Bucket.Indispensable())
+	a.mu.Lock()
+	isHeld := time.Now().Before(a.heldUntil)
+	a.mu.Unlock()
+	return isHeld && (!a.Bucket.Partitioned() || a.Bucket.Indispensable())
 }
 
 // RequestHandOver makes the next renewal ask the runner to stop. It has no effect on a standby.
@@ -180,10 +189,10 @@ func (a *Agent) Status() RunnerStatus {
 		s.LastRan = time.Unix(min(a.lastRequest.LastRan, now.Unix()), 0)
 	}
 	switch {
+	case a.lastRequest.Op == OpReportFailure || a.lastRequest.Failure != "":
+		s.State, s.Failure = StateFailed, a.lastRequest.Failure
 	case now.Before(a.heldUntil):
 		s.State, s.LastRan, s.IsListening = StateRunning, now, a.lastRequest.IsListening
-	case a.lastRequest.Op == OpReportFailure:
-		s.State, s.Failure = StateFailed, a.lastRequest.Failure
 	}
 	return s
 }

@@ -53,7 +53,8 @@ type Request struct {
 	Secret string `cbor:"3,keyasint"`
 	// LastRan is when the runner last ran the program, in Unix seconds. It is only displayed.
 	LastRan int64 `cbor:"4,keyasint,omitempty"`
-	// Failure says how the program exited. It belongs to OpReportFailure.
+	// Failure says how the program exited. With OpRenew, it says that the program keeps failing,
+	// and asks whether a standby could take over.
 	Failure string `cbor:"5,keyasint,omitempty"`
 	// IsListening says that the program's port has just accepted a connection. It belongs to OpRenew.
 	IsListening bool `cbor:"6,keyasint,omitempty"`
@@ -66,6 +67,9 @@ type Reply struct {
 	IsHeld bool `cbor:"1,keyasint,omitempty"`
 	// ShouldHandOver asks the runner to stop the program and to release the lease.
 	ShouldHandOver bool `cbor:"2,keyasint,omitempty"`
+	// HasNoStandby tells a runner to keep trying. It only answers a renewal with a Failure, which
+	// runners that would reject this field never send.
+	HasNoStandby bool `cbor:"3,keyasint,omitempty"`
 }
 
 // State is what a connected runner is doing.
@@ -75,7 +79,7 @@ type State string
 const (
 	StateRunning State = "running"
 	StateStandby State = "standby"
-	StateFailed  State = "failed" // the program exited repeatedly, and the runner is waiting
+	StateFailed  State = "failed" // the program failed repeatedly, and the runner is waiting
 )
 
 // RunnerStatus describes a runner that is connected to a box.

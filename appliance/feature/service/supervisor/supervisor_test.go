@@ -1,8 +1,7 @@
-package runner
+package supervisor
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"log/slog"
 	"os"
@@ -29,6 +28,7 @@ type testService struct {
 	object     catalog.Object // has no name if the lease is free
 	writes     uint64
 	executions []execution
+	agents     []*lease.Agent
 }
 
 // execution is one start of the program.
@@ -43,12 +43,32 @@ type execution struct {
 // buckets.
 type testRunner struct {
 	*testService
-	agent *lease.Agent
-	dirs  runDirs
-	stop  func() // stops the supervisor and waits for it
+	agent      *lease.Agent
+	supervisor *Supervisor
+	current    string // the run that has begun
+	stop       func() // stops the supervisor and waits for it
 
-	isCutOff, isIndispensable, losesReplies, crashes atomic.Bool
-	suspendedFor, shutdownTime                       atomic.Int64
+	isStopped, hasOldBox, isCutOff, isIndispensable, losesReplies, crashes atomic.Bool
+	program                                                                atomic.Pointer[Program] // nil for a program that never listens
+	suspendedFor, shutdownTime                                             atomic.Int64
+}
+
+func (r *testRunner) Current() string        { return r.current }
+func (r *testRunner) Begin(id string) error  { r.current = id; return nil }
+func (r *testRunner) End(string, bool) error { r.current = ""; return nil }
+func (r *testRunner) Prune() error           { return nil }
+func (r *testRunner) LastUsed() time.Time    { return time.Time{} }
+
+// runners lists the runners that are connected and reachable.
+func (s *testService) runners(context.Context) (list []lease.RunnerStatus) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, a := range s.agents {
+		if r := a.Bucket.(*testRunner); !r.isCutOff.Load() && !r.isStopped.Load() {
+			list = append(list, a.Status())
+		}
+	}
+	return list
 }
 
 func (r *testRunner) Partitioned() bool   { return r.isCutOff.Load() }
@@ -83,6 +103,7 @@ func (r *testRunner) WriteObjects(_ context.Context, _ ident.AccountID, w raftno
 
 func (r *testRunner) call(req lease.Request) (tunnel.Reply, error) {
 	reply, err := r.agent.Handle(context.Background(), req)
+	reply.HasNoStandby = reply.HasNoStandby && !r.hasOldBox.Load()
 	if r.losesReplies.Load() {
 		return tunnel.Reply{}, os.ErrDeadlineExceeded
 	}
@@ -90,14 +111,17 @@ func (r *testRunner) call(req lease.Request) (tunnel.Reply, error) {
 }
 
 // execute simulates the program, and fails the test if it is already running elsewhere.
-func (r *testRunner) execute(stop, kill context.Context, g grant) error {
+func (r *testRunner) execute(stop, kill context.Context, g Grant) error {
 	r.mu.Lock()
 	i := len(r.executions)
 	if i > 0 && r.executions[i-1].end.IsZero() {
 		r.t.Errorf("%s starts while %+v is running", r.agent.RunnerID, r.executions[i-1])
 	}
-	r.executions = append(r.executions, execution{runner: r.agent.RunnerID, runID: g.runID, start: time.Now()})
+	r.executions = append(r.executions, execution{runner: r.agent.RunnerID, runID: g.RunID, start: time.Now()})
 	r.mu.Unlock()
+	if p := r.program.Load(); p != nil {
+		g.Started(*p)
+	}
 	if !r.crashes.Load() {
 		select {
 		case <-stop.Done():
@@ -115,16 +139,18 @@ func (r *testRunner) execute(stop, kill context.Context, g grant) error {
 // test act at the same instant.
 func (r *testRunner) start() {
 	boot := time.Now()
-	s := &supervisor{call: r.call, execute: r.execute, dirs: r.dirs, secret: rand.Text(), log: slog.New(slog.DiscardHandler)}
+	s := &Supervisor{Call: r.call, Execute: r.execute, Runs: r, Logger: slog.New(slog.DiscardHandler)}
+	r.supervisor = s
 	s.uptime = func() time.Duration { return time.Since(boot) + time.Duration(r.suspendedFor.Load()) }
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
-		if err := s.run(ctx); err != nil {
+		if err := s.Run(ctx); err != nil {
 			r.t.Error(err)
 		}
 	})
-	r.stop = func() { cancel(); running.Wait() }
+	r.stop = func() { cancel(); running.Wait(); r.isStopped.Store(true) }
+	r.isStopped.Store(false)
 	r.t.Cleanup(r.stop)
 	time.Sleep(100 * time.Millisecond)
 }
@@ -134,8 +160,11 @@ func withRunners(t *testing.T, fn func(t *testing.T, a, b *testRunner)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &testService{t: t}
 		start := func(name string) *testRunner {
-			r := &testRunner{testService: s, dirs: runDirs(t.TempDir())}
-			r.agent = &lease.Agent{Bucket: r, RunnerID: name}
+			r := &testRunner{testService: s}
+			r.agent = &lease.Agent{Bucket: r, RunnerID: name, Runners: s.runners}
+			s.mu.Lock()
+			s.agents = append(s.agents, r.agent)
+			s.mu.Unlock()
 			r.start()
 			return r
 		}
@@ -182,9 +211,6 @@ func TestLease_StandbyReplacesCutOffHolder(t *testing.T) {
 		b.stop()
 		if history = a.expectAfter(time.Minute, "aba"); history[2].runID == history[0].runID {
 			t.Error("the first runner reuses its outdated directory")
-		}
-		if _, err := os.Stat(a.dirs.path(history[0].runID)); err != nil {
-			t.Errorf("the old directory is gone: %v", err)
 		}
 	})
 }
@@ -252,36 +278,4 @@ func TestLease_SuspendCountsTowardsExpiry(t *testing.T) {
 			t.Error("the program still runs a second after the machine resumed")
 		}
 	})
-}
-
-func TestSupervisor_GivesUpAfterThreeExits(t *testing.T) {
-	withRunners(t, func(t *testing.T, a, b *testRunner) {
-		b.crashes.Store(true)
-		a.agent.RequestHandOver()
-		if history := a.expectAfter(time.Minute, "abbba"); history[1].runID != history[3].runID {
-			t.Error("a restart began a new run")
-		}
-		if s := b.agent.Status(); s.State != lease.StateFailed || s.Failure != "exit status 7" || s.LastRan.IsZero() {
-			t.Errorf("status = %+v", s)
-		}
-		a.stop()
-		a.expectAfter(9*time.Minute, "abbba")
-		a.expectAfter(20*time.Minute, "abbbabbb")
-		a.expectAfter(time.Minute, "abbbabbbbbb")
-	})
-}
-
-func TestRunDirs_PrunesOnlyOldEndedRuns(t *testing.T) {
-	d := runDirs(t.TempDir())
-	old, recent, current := rand.Text(), rand.Text(), rand.Text()
-	longAgo := time.Now().Add(-retention - time.Hour)
-	create := func(id string) error { return errors.Join(d.begin(id), os.Chtimes(d.path(id), longAgo, longAgo)) }
-	if err := errors.Join(create("notes"), create(old), create(recent), d.end(recent), create(current), d.prune()); err != nil {
-		t.Fatal(err)
-	}
-	for id, want := range map[string]bool{old: false, recent: true, current: true, "notes": true} {
-		if _, err := os.Stat(d.path(id)); (err == nil) != want {
-			t.Errorf("%s: %v, want kept = %v", id, err, want)
-		}
-	}
 }
