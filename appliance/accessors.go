@@ -76,7 +76,7 @@ func (a *Appliance) Gateway() *gateway.Gateway { return a.gateway }
 
 // Services returns the registry of the external programs that use the circle.
 func (a *Appliance) Services() serviceregistry.Registry {
-	return serviceregistry.NewRegistry(a.Sites(), a.boxIdentity.ID)
+	return serviceregistry.NewRegistry(a.Sites(), a.boxIdentity.ID, a.gateway.Vault)
 }
 
 // Albums returns the albums and shared folders of the circle.

@@ -14,6 +14,7 @@ import (
 	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
+	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/fsm/confstate"
 	"redhen/raftnode/fsm/entry"
@@ -48,6 +49,15 @@ type divergedBranch struct {
 	path                 string
 	stateStore           *kv.Store
 	nextPeerStateFetchAt time.Time // earliest time to fetch another box's state to compare with, if this box has no replica
+}
+
+// hasProgramObjects reports whether the branch holds an image or data of a hosted service.
+func (b *divergedBranch) hasProgramObjects() (has bool) {
+	_ = b.stateStore.View(func(r kv.Reader) error { // the merge reports a branch that cannot be read
+		has = catalog.View{Reader: r}.HasProgramObjects()
+		return nil
+	})
+	return has
 }
 
 // openAll opens the branch files on disk, which hold diverged replica states that await merging. It
@@ -151,6 +161,8 @@ func (bs *branchMerger) mergeStep(ctx context.Context, b *divergedBranch) (done 
 	switch {
 	case bs.core.circleReader.isSpacePurged(b.shard):
 		return true, nil
+	case bs.core.circleReader.CircleFormatLevel() < circlestate.ProgramMinFormatLevel && b.hasProgramObjects():
+		return false, ErrOutdatedBox
 	case rep != nil && rep.failure() == nil && rep.AppliedIndex() > 0:
 		return bs.core.recoverer.MergeBranchBatch(b.shard, b.replicaID, b.stateStore, rep.StateStore)
 	case rep == nil && bs.core.circleReader.isSpaceLost(b.shard):

@@ -138,6 +138,9 @@ func (s *Space) commitObjectOp(ctx context.Context, author ident.AccountID, op c
 	}
 	w = catalog.Write{Author: author, HouseName: s.core.circleReader.ownHouseName()}
 	w.Op = catalog.Op{Kind: catalog.Objects, Objects: &op, Content: c, ModTime: max(s.core.agreedTime().UnixMilli(), 0)}
+	if w.Op.MinLevel() > s.core.circleReader.CircleFormatLevel() {
+		return w, out, ErrOutdatedBox
+	}
 	p, err := s.outbox.EnqueueNewWrite(w, s.formatLevel(), s.currentEra(), true)
 	if err != nil {
 		return w, out, err

@@ -33,11 +33,11 @@ func matchesHash(secret string, hash [32]byte) bool {
 }
 
 // ResetClientSecret gives a service a new OpenID Connect client secret, which replaces the previous
-// one. The circle stores only its hash.
+// one. The circle stores only its hash, unless the service is hosted.
 func (r Registry) ResetClientSecret(ctx context.Context, user ident.AccountID, name string) (string, error) {
 	secret, hash := newSecret()
-	return secret, r.updateSettings(ctx, user, name, func(s *circlestate.Site) error {
-		s.Service.ClientSecretHash = hash
+	return secret, r.updateHosted(ctx, user, name, func(s *circlestate.Service, stored *programSecrets) error {
+		stored.ClientSecret, s.ClientSecretHash = secret, hash
 		return nil
 	})
 }
@@ -67,6 +67,9 @@ func (r Registry) AddRunner(ctx context.Context, user ident.AccountID, name, lab
 	s, err := r.Lookup(user, name)
 	if err != nil {
 		return Runner{}, "", err
+	}
+	if s.IsHosted() {
+		return Runner{}, "", invalidInput("hosted-no-runners")
 	}
 	secret, hash := newSecret()
 	record := circlestate.AppPassword{
@@ -127,7 +130,7 @@ func (r Registry) AuthenticateRunner(token string) (Service, Runner, error) {
 		return Service{}, Runner{}, err
 	}
 	s, err := r.Lookup(runner.Owner, sp.Name)
-	if errors.Is(err, space.ErrNotFound) {
+	if errors.Is(err, space.ErrNotFound) || s.IsHosted() { // a merge can bring a token and a program together
 		return Service{}, Runner{}, ErrInvalidToken
 	}
 	return s, runner, err

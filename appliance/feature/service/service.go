@@ -21,12 +21,13 @@ import (
 type Registry struct {
 	sites site.Sites // restricted to services
 	box   ident.BoxID
+	vault Vault
 }
 
 // NewRegistry returns the registry as the given box sees it.
-func NewRegistry(sites site.Sites, box ident.BoxID) Registry {
+func NewRegistry(sites site.Sites, box ident.BoxID, vault Vault) Registry {
 	sites.MatchesKind = func(_ circlestate.View, sp circlestate.Space) bool { return sp.IsService() }
-	return Registry{sites, box}
+	return Registry{sites, box, vault}
 }
 
 // Service describes a service. Its name is also its bucket's name and its OpenID Connect client ID.

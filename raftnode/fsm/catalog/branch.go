@@ -98,7 +98,7 @@ func (b *branchDiff) emitWrite(w Write) []WriteID {
 		return nil
 	}
 	if w.Op.Kind == Objects {
-		b.targetFormatLevel = max(b.targetFormatLevel, 2) // a bucket that is still empty has no level yet
+		b.targetFormatLevel = max(b.targetFormatLevel, LevelForCircle(w.Op.MinLevel())) // a bucket that is still empty has no level yet
 	}
 	if w.Time = max(w.Time, 0); w.Time == 0 {
 		w.Time = b.cfg.Now

@@ -69,7 +69,7 @@ type objectChange struct {
 // out deletions unless withDeletions is true, and those of keys that target has put again.
 func changedObjects(source, target View, withDeletions bool) iter.Seq[objectChange] {
 	return func(yield func(objectChange) bool) {
-		for o := range source.objectsWithPrefix(ObjectPrefix) {
+		for o := range source.dataObjects {
 			if target.hasHadObject(o) {
 				continue
 			}
@@ -80,7 +80,7 @@ func changedObjects(source, target View, withDeletions bool) iter.Seq[objectChan
 		if !withDeletions {
 			return
 		}
-		for t := range target.objectsWithPrefix(ObjectPrefix) {
+		for t := range target.dataObjects {
 			if source.hasDeletedObject(t) && !yield(objectChange{target: t}) {
 				return
 			}
@@ -108,7 +108,8 @@ func isEmpty[T any](seq iter.Seq[T]) bool {
 // mergeObjects merges the S3 objects key by key, or as a whole in the bucket of a service. The
 // objects in the source's history, and those that it has set aside, are set aside in the target.
 func (b *branchDiff) mergeObjects() {
-	if b.source.readMeta().HasHadLease || b.target.readMeta().HasHadLease {
+	b.mergeImages()
+	if b.source.HasProgramObjects() || b.source.readMeta().HasHadLease || b.target.readMeta().HasHadLease {
 		// mutant: drop the database of a service in a merge
 		b.mergeServiceObjects()
 	} else {
@@ -123,7 +124,7 @@ func (b *branchDiff) mergeObjects() {
 		if b.isStopped {
 			return
 		}
-		if isCurrent && !strings.HasPrefix(o.Name, SetAsidePrefix) || emitted[o.Version] || b.target.IsCommitted(o.Version) {
+		if isCurrent && !isSetAside(o.Name) || emitted[o.Version] || b.target.IsCommitted(o.Version) {
 			continue
 		}
 		if current, _ := b.source.Object(o.Name); isCurrent || current.Version != o.Version {
@@ -134,7 +135,7 @@ func (b *branchDiff) mergeObjects() {
 }
 
 func (b *branchDiff) sourceObjectChanges() iter.Seq[objectChange] {
-	hasObjects := b.target.firstKeys(objectIndexKey(ObjectPrefix), nil, 1) != nil
+	hasObjects := b.target.firstKeys(objectIndexKey(ObjectPrefix), nil, 1) != nil || b.target.HasProgramObjects()
 	return changedObjects(b.source, b.target, hasObjects && b.sourceWrites().mayHaveDeleted())
 }
 
@@ -186,7 +187,7 @@ type serviceMerge struct {
 
 func (b *branchDiff) mergeServiceObjects() {
 	m, versions := serviceMerge{branchDiff: b}, sha256.New()
-	for o := range b.source.objectsWithPrefix(ObjectPrefix) {
+	for o := range b.source.dataObjects {
 		if fmt.Fprintln(versions, o.Version); o.ModTime >= m.newest.ModTime {
 			m.newest = o
 		}
@@ -258,9 +259,13 @@ func (m serviceMerge) takeLease(lease Object) {
 // too, so that the owner has the whole database.
 func (m serviceMerge) setAllAside() {
 	folder := setAsideFolder(m.cfg.HouseNameOf(m.newest.Version.Box), time.UnixMilli(m.newest.ModTime).UTC().Format("2006-01-02 15.04.05"))
-	for o := range m.source.objectsWithPrefix(ObjectPrefix) {
+	for o := range m.source.dataObjects {
 		sum := sha256.Sum256([]byte(o.Name))
-		o.Name, o.Version = folder+o.Name[len(ObjectPrefix):], m.writeID(binary.BigEndian.Uint64(sum[:])|1<<63)
+		name := folder + o.Name[1:]
+		if isProgramObject(o.Name) {
+			name = ProgramAsidePrefix + name[len(SetAsidePrefix):]
+		}
+		o.Name, o.Version = name, m.writeID(binary.BigEndian.Uint64(sum[:])|1<<63)
 		if m.emitWrite(recoveryWrite(o, RecoverAside, "")); m.isStopped {
 			return
 		}

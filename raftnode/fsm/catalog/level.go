@@ -58,7 +58,7 @@ func (k OpKind) MinLevel() uint64 {
 
 // MinLevel returns the lowest format level at which the operation can be carried out.
 func (o *Op) MinLevel() uint64 {
-	if slices.ContainsFunc(o.PurgeRefs, TrashRef.isVersion) {
+	if slices.ContainsFunc(o.PurgeRefs, TrashRef.isVersion) || o.Objects.namesProgramObject() {
 		return RetentionMinFormatLevel
 	}
 	return o.Kind.MinLevel()

@@ -40,14 +40,18 @@ func (w Write) ForRecovery(mode RecoveryMode) (Write, bool) {
 	return recoveryWrite(o, mode, w.HouseName), isRecoverable(o.Name)
 }
 
-// isRecoverable excludes leases and unfinished uploads, which are valid only in their own history.
+// isRecoverable excludes leases, unfinished uploads and single objects of a program, which are valid
+// only in their own history.
 func isRecoverable(name string) bool {
-	return strings.HasPrefix(name, ObjectPrefix) || strings.HasPrefix(name, SetAsidePrefix)
+	return strings.HasPrefix(name, ObjectPrefix) || isSetAside(name)
 }
 
 func recoveryWrite(o Object, mode RecoveryMode, house string) Write {
 	w := Write{ID: o.Version, Author: o.Author, Time: o.ModTime, HouseName: house, FormatLevel: 2, EarlyAck: true}
 	w.Op = Op{Kind: Objects, Content: &o.Content, ModTime: o.ModTime, Objects: &ObjectOp{PutName: o.Name, ETag: o.ETag, Metadata: o.Metadata, Recovery: mode}}
+	if isProgramObject(o.Name) {
+		w.FormatLevel = 4
+	}
 	if mode == RecoverUncommitted {
 		w.ID = w.ID.RestoreID()
 	}

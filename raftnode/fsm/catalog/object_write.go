@@ -102,7 +102,7 @@ func isValidObjectName(name string) bool {
 		return len(name) <= len(ObjectPrefix)+MaxObjectKeyLen
 	case PartPrefix:
 		return PartNumber(name) >= 1 && PartNumber(name) <= MaxPartNumber
-	case UploadPrefix, SetAsidePrefix:
+	case UploadPrefix, SetAsidePrefix, ProgramPrefix:
 		return true
 	}
 	return name == LeaseName
@@ -151,10 +151,10 @@ func (w *Write) Object() Object {
 
 // insertObject stores an object whose name is free.
 func (t *writeTxn) insertObject(o Object) {
-	switch o.Name[:1] {
-	case UploadPrefix, PartPrefix: // a part expires by itself only if its upload was lost
+	switch {
+	case o.Name[:1] == UploadPrefix, o.Name[:1] == PartPrefix: // a part expires by itself only if its upload was lost
 		o.ExpiresAt = t.meta.CatalogTime + uploadLifetime
-	case SetAsidePrefix:
+	case isSetAside(o.Name):
 		o.ExpiresAt = t.meta.CatalogTime + RetentionPeriod
 	default:
 		o.ExpiresAt = 0

@@ -130,6 +130,14 @@ func (b *branchDiff) mergeSite(m, t Space) {
 		}
 		b.mergeLoginOptions(site.Service, m.Site.Service, old.Service, side)
 	}
+	if site.Service != nil {
+		program, isReady := b.mergeProgram(d, m, t, guess)
+		if !isReady {
+			return
+		}
+		site.Service = new(*site.Service)
+		site.Service.Program = program
+	}
 	domains := old.Domains
 	switch {
 	case b.stage == branchMerge:

@@ -41,6 +41,8 @@ type Service struct {
 	LogoutURIs []string `cbor:"4,keyasint,omitempty"`
 	// HonorsScopes is set when a service is created. Without it, every login releases all claims.
 	HonorsScopes bool `cbor:"5,keyasint,omitempty"`
+	// Program is nil unless the boxes run the service. It requires ProgramMinFormatLevel.
+	Program *Program `cbor:"10,keyasint,omitempty"`
 }
 
 // AccessKey is a credential for signing S3 requests.
@@ -125,6 +127,9 @@ func (s *Service) check() error {
 	if s == nil {
 		return nil
 	}
+	if err := s.Program.Check(); err != nil {
+		return err
+	}
 	if max(len(s.RedirectURIs), len(s.LogoutURIs)) > MaxRedirectURIs {
 		return errOutOfBounds
 	}
@@ -188,10 +193,13 @@ func (b *branchDiff) mergeBucket(source, target Space) {
 	b.notifyIf(concurrent && source.IsProtectedBucket() != target.IsProtectedBucket(), MergeConflict, target.OwnerID, target.Name)
 }
 
-// BranchNeedsUpgrade reports whether the diverged circle state source has buckets that target cannot
-// hold at its format level. [BranchMergeCommands] leaves those out, so the branch must be kept.
+// BranchNeedsUpgrade reports whether the diverged circle state source has buckets or programs that
+// target cannot hold at its format level. [BranchMergeCommands] leaves those out, so the branch must
+// be kept.
 func BranchNeedsUpgrade(source, target View) bool {
-	return target.FormatLevel() < BucketMinFormatLevel && slices.ContainsFunc(source.Spaces(), func(s Space) bool { return s.Bucket != nil })
+	return slices.ContainsFunc(source.Spaces(), func(s Space) bool {
+		return s.Bucket != nil && target.FormatLevel() < BucketMinFormatLevel || s.Program() != nil && target.FormatLevel() < ProgramMinFormatLevel
+	})
 }
 
 // formerNameAfterRenaming returns the FormerName that the space has after a merge has given it the

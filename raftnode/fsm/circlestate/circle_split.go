@@ -169,6 +169,9 @@ func (t *txn) dropOldCircleRecords() {
 			s.Site.Domains = nil
 			t.putSpace(s)
 		}
+		if s.Program() != nil { // the old circle keeps running it
+			t.stopProgram(s)
+		}
 	}
 	for key := range t.r.Scan([]byte{tableSideChoices}, nil) { // a choice to leave the old circle does not apply to this one
 		t.delete(slices.Clone(key))

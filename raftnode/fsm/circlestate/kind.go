@@ -13,6 +13,8 @@ func (v View) KindOfSpace(s Space) *datakind.Kind {
 // sharedKind returns the kind of a space that is not a personal space.
 func (s Space) sharedKind() *datakind.Kind {
 	switch {
+	case s.Program() != nil:
+		return datakind.Programs
 	case s.IsService():
 		return datakind.Services
 	case s.Bucket != nil:

@@ -46,6 +46,9 @@ func (c *Command) RequiredLevel() uint64 {
 		if a.Ref.Kind == CredClientSecret {
 			return SecretOriginMinFormatLevel
 		}
+		if a.Ref.Kind == CredProgram {
+			return ProgramMinFormatLevel
+		}
 		if a.Ref.Kind == CredShare {
 			return ShareMinFormatLevel
 		}
@@ -112,6 +115,9 @@ func (a *Account) requiredLevel() uint64 {
 }
 
 func (s *Space) requiredLevel() uint64 {
+	if s != nil && s.Program() != nil {
+		return ProgramMinFormatLevel
+	}
 	if s != nil && s.FormerName != "" {
 		return ThreeWayMergeMinFormatLevel
 	}

@@ -115,6 +115,7 @@ func commandRows() []commandRow {
 		{kind: "SetSite", name: "client secret", command: editService(func(s *Service) { s.ClientSecretHash[0]++ })},
 		{kind: "SetSite", name: "public client", command: editService(func(s *Service) { s.IsPublicClient = true })},
 		{kind: "SetSite", name: "logout address", command: editService(func(s *Service) { s.LogoutURIs = []string{"https://new.example/"} })},
+		{kind: "SetSite", name: "program", command: editService(func(s *Service) { s.Program = testProgram() })},
 		{kind: "SetSite", name: "redirect", command: editService(func(s *Service) { s.RedirectURIs = []string{"https://new.example/cb"} })},
 		{kind: "SetBucket", command: always(Command{SetBucket: &SetBucket{Space: bucketID, Bucket: Bucket{IsProtected: true}}})},
 		{kind: "PutShareLink", name: "new", command: step("link 2 a look send")},

@@ -37,6 +37,10 @@ const (
 	// CredShare stands for one member's right in a [Share], and requires ShareMinFormatLevel. Account
 	// is the owner; see [View.ShareOfCredential] for the ID.
 	CredShare CredentialKind = 11
+
+	// CredProgram stands for the program of a service, and requires ProgramMinFormatLevel. Account is
+	// empty; see [View.ServiceOfProgram] for the ID.
+	CredProgram CredentialKind = 12
 )
 
 // CredentialOrigin records the box at which a credential was created, so that the credential can be
@@ -104,6 +108,9 @@ func (v View) credentialExists(ref CredentialRef) bool {
 		return v.has(linkHashKey([32]byte(ref.ID)))
 	case CredShare:
 		_, _, ok := v.ShareOfCredential(ref)
+		return ok
+	case CredProgram:
+		_, ok := v.ServiceOfProgram(ref)
 		return ok
 	case CredBox:
 		return v.Roster().IsActive(ident.BoxID(ref.ID))
@@ -173,6 +180,9 @@ func (a Account) credentialRefs() (list []CredentialRef) {
 }
 
 func (r CredentialRef) check() error {
+	if r.Kind == CredProgram && r.Account == "" && len(r.ID) <= 255 {
+		return nil
+	}
 	if r.Kind < CredAccount || r.Kind > CredClientSecret && r.Kind != CredShare || len(r.ID) > 255 || r.Kind == CredLink && len(r.ID) != 32 {
 		return errors.New("invalid credential reference")
 	}

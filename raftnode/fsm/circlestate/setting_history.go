@@ -31,6 +31,7 @@ const (
 	settingClientSecret = 'k'
 	settingLogoutURIs   = 'L'
 	settingPublicClient = 'P'
+	settingProgram      = 'p'
 	settingRedirectURIs = 'r'
 	settingTitle        = 't'
 )
@@ -111,6 +112,7 @@ func spaceSettings(s Space) settings {
 		set(settingDomains, s.Site.Domains)
 	}
 	if s.IsService() {
+		set(settingProgram, s.Program())
 		set(settingRedirectURIs, s.Site.Service.RedirectURIs)
 		set(settingLogoutURIs, s.Site.Service.LogoutURIs)
 		set(settingPublicClient, s.Site.Service.IsPublicClient)

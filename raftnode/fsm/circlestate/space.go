@@ -31,6 +31,7 @@ func (t *txn) createSpace(n SpaceSpec) ResultCode {
 
 func (t *txn) putSpace(s Space) {
 	t.trackClientSecret(s)
+	t.trackProgram(s)
 	s.ModifiedAtIndex = t.logIndex
 	t.put(spaceKey(s.ID), s)
 }

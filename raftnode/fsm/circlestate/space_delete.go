@@ -83,6 +83,7 @@ func (t *txn) purgeSpace(s Space) {
 	if ref, has := s.clientSecretRef(); has {
 		t.deleteOrigin(ref)
 	}
+	t.forgetProgram(s.ID)
 	t.releaseDomains(s)
 	t.delete(spaceKey(s.ID))
 	t.delete(spaceNameKey(s.Name))

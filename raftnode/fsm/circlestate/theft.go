@@ -21,6 +21,7 @@ func (t *txn) revokeAfterTheft(stolen roster.Box) {
 		t.revokeAppPasswords(t.restorePasswordOnlyAtHome(a, stolen, house.Name), stolen, house.Name)
 	}
 	if t.FormatLevel() >= SecretOriginMinFormatLevel {
+		t.exposePrograms(stolen)
 		t.revokeClientSecrets(stolen, house.Name)
 		t.revokeSealedValues(stolen, house.Name)
 	}
@@ -81,8 +82,8 @@ type ReviewCredential struct {
 	Reviewer ident.AccountID `cbor:"2,keyasint"`
 	// ShouldRevoke invalidates the credential. An account, passkey, share link, share member or
 	// client secret is removed. For a password, the command clears the password, ends the account's sessions, and
-	// removes the app passwords and passkeys that were created since the password was set. A box
-	// cannot be revoked this way. If ShouldRevoke is false, the credential stays valid.
+	// removes the app passwords and passkeys that were created since the password was set. A program
+	// is stopped. A box cannot be revoked this way. If ShouldRevoke is false, the credential stays valid.
 	ShouldRevoke bool `cbor:"3,keyasint,omitempty"`
 }
 
@@ -115,6 +116,10 @@ func (r *ReviewCredential) apply(t *txn) ResultCode {
 	house, _ := t.roster.House(box.House)
 	e := credentialEvent(eventType, r.Ref.Kind, a, box.Name, house.Name)
 	e.Attrs["keeper"] = keeper.LoginName
+	if r.Ref.Kind == CredProgram {
+		s, _ := t.ServiceOfProgram(r.Ref)
+		e.Attrs["service"] = s.Name
+	}
 	t.logEvent(e)
 	return Done
 }
@@ -131,6 +136,10 @@ func (t *txn) revokeCredential(o CredentialOrigin) ResultCode {
 		return (&DropShareLink{Space: l.Space, KeyHash: l.KeyHash}).apply(t)
 	case CredShare:
 		return t.revokeShare(o.Ref)
+	case CredProgram:
+		s, _ := t.ServiceOfProgram(o.Ref)
+		t.stopProgram(s)
+		return Done
 	case CredPassword:
 		a.AppPasswords = slices.DeleteFunc(a.AppPasswords, func(d AppPassword) bool { return d.CreatedAt >= o.CreatedAt })
 		a.Passkeys = slices.DeleteFunc(a.Passkeys, func(p Passkey) bool { return p.CreatedAt >= o.CreatedAt })

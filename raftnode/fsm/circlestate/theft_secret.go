@@ -64,7 +64,7 @@ func (t *txn) clearClientSecret(s Space) {
 func (t *txn) revokeClientSecrets(stolen roster.Box, house string) {
 	for _, s := range t.Spaces() {
 		ref, has := s.clientSecretRef()
-		if o, _ := t.CredentialOrigin(ref); has && o.Box == stolen.ID {
+		if o, _ := t.CredentialOrigin(ref); has && o.Box == stolen.ID && s.Program() == nil {
 			t.clearClientSecret(s)
 			o.IsRevoked, o.RevokedAppPasswordName = true, s.Name
 			for _, m := range append(s.Members, s.Member(s.OwnerID)) {

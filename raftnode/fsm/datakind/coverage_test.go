@@ -35,6 +35,7 @@ func storage() map[*datakind.Kind]string {
 		datakind.Buckets:       `catalog.Objects catalog.ObjectIndex Space.Bucket Space.FormerName`,
 		datakind.BucketHistory: `catalog.ObjectHistory Bucket.IsProtected`,
 		datakind.Services:      `Site.Service Service.RedirectURIs Service.IsPublicClient Service.LogoutURIs Service.HonorsScopes`,
+		datakind.Programs:      `Service.Program`,
 		datakind.Accounts: `circlestate.Accounts circlestate.AccountNames Account.ID Account.LoginName Account.FullName Account.InvitedBy
 			Account.CreatedAt Account.IsRemoved`,
 		datakind.Passwords:     `Account.PasswordRecord Account.PasswordOnlyAtHome Account.KeeperKey Account.SealedKeeperKey circlestate.PendingKeeperKeys`,

@@ -43,6 +43,7 @@ const (
 const (
 	OldCircleOnly Effect = "old circle" // the boxes that leave do not keep it
 	IssuerOnly    Effect = "where made" // valid on the side of the box that issued it
+	Stopped       Effect = "stopped"    // kept on both sides, but stopped on the side that leaves
 	HomeOnly      Effect = "home only"  // works on both sides, but only on a home network
 )
 
@@ -86,6 +87,7 @@ var (
 	Buckets       = add("Buckets", Exported, Kept, Kept, Kept, PassesToManager, Counted)
 	BucketHistory = add("Bucket history", NotExported, Kept, Kept, Kept, PassesToManager, Counted)
 	Services      = add("Services", Exported, Kept, Kept, Kept, PassesToManager, Counted)
+	Programs      = add("Programs and their data", Exported, Reviewed, Stopped, Kept, PassesToManager, Counted)
 )
 
 // The credentials and settings of a user.
@@ -106,16 +108,17 @@ var (
 
 // The credentials and settings of a shared space or of the circle.
 var (
-	AlbumLinks    = add("Album and website links", NotExported, Reviewed, OldCircleOnly, Kept, Kept, NotCounted)
-	Domains       = add("Domains of websites", NotExported, Kept, OldCircleOnly, Kept, Kept, NotCounted)
-	ClientSecrets = add("Client secrets", NotExported, Revoked, Kept, Kept, Kept, NotCounted)
-	SigningKey    = add("Key for service logins", NotExported, Replaced, Replaced, Replaced, Kept, NotCounted, "value/oidc")
-	CircleSecret  = add("The circle's secret", NotExported, Replaced, Replaced, Replaced, Kept, NotCounted, "ring")
-	Certificates  = add("Certificates", NotExported, Replaced, OldCircleOnly, Ended, Kept, NotCounted, "value/certs", "value/own", "value/certwatch")
-	PublicName    = add("Public name, DNS token", NotExported, ReplaceByHand, OldCircleOnly, Ended, Kept, NotCounted, "value/domain")
-	MailServer    = add("Mailbox for alerts", NotExported, ReplaceByHand, OldCircleOnly, Ended, Kept, NotCounted, "value/mail")
-	RecoveryCode  = add("Disk recovery code", NotExported, ReplaceByHand, Kept, Ended, Kept, NotCounted, "lock")
-	ActivityLog   = add("Activity log", NotExported, Kept, Kept, Ended, Kept, NotCounted)
+	AlbumLinks     = add("Album and website links", NotExported, Reviewed, OldCircleOnly, Kept, Kept, NotCounted)
+	Domains        = add("Domains of websites", NotExported, Kept, OldCircleOnly, Kept, Kept, NotCounted)
+	ClientSecrets  = add("Client secrets", NotExported, Revoked, Kept, Kept, Kept, NotCounted)
+	ProgramSecrets = add("Secrets of programs", NotExported, ReplaceByHand, Kept, Kept, Kept, NotCounted, "value/service")
+	SigningKey     = add("Key for service logins", NotExported, Replaced, Replaced, Replaced, Kept, NotCounted, "value/oidc")
+	CircleSecret   = add("The circle's secret", NotExported, Replaced, Replaced, Replaced, Kept, NotCounted, "ring")
+	Certificates   = add("Certificates", NotExported, Replaced, OldCircleOnly, Ended, Kept, NotCounted, "value/certs", "value/own", "value/certwatch")
+	PublicName     = add("Public name, DNS token", NotExported, ReplaceByHand, OldCircleOnly, Ended, Kept, NotCounted, "value/domain")
+	MailServer     = add("Mailbox for alerts", NotExported, ReplaceByHand, OldCircleOnly, Ended, Kept, NotCounted, "value/mail")
+	RecoveryCode   = add("Disk recovery code", NotExported, ReplaceByHand, Kept, Ended, Kept, NotCounted, "lock")
+	ActivityLog    = add("Activity log", NotExported, Kept, Kept, Ended, Kept, NotCounted)
 )
 
 // Unknown stands for a sealed value that no kind claims, such as one from a newer release. Such a

@@ -1,0 +1,100 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// IsHosted reports whether the boxes run the service's program.
+func (s Service) IsHosted() bool { return s.Program != nil }
+
+// SetProgram installs or changes the program of a service that the user manages. The function change
+// edits a copy of the current program, or the zero value, and may be called more than once.
+//
+// The map secrets has new values for secret variables, which may also be given in their Value. Other
+// secret variables keep their values. So does one that was removed in the last eight days and now
+// returns, as it does when change restores the settings of a snapshot.
+func (r Registry) SetProgram(ctx context.Context, user ident.AccountID, name string, change func(*circlestate.Program) error, secrets map[string]string) error {
+	s, err := r.Lookup(user, name)
+	if err = cmp.Or(err, r.sites.CheckFormatLevel(circlestate.ProgramMinFormatLevel)); err != nil {
+		return err
+	}
+	if runners, err := r.Runners(s); err != nil || len(runners) > 0 && !s.IsHosted() {
+		return cmp.Or(err, invalidInput("hosted-has-runners"))
+	}
+	return r.updateHosted(ctx, user, name, func(settings *circlestate.Service, stored *programSecrets) error {
+		old := *cmp.Or(settings.Program, &circlestate.Program{})
+		p, values := old.Clone(), map[string]string{}
+		if err := change(&p); err != nil {
+			return err
+		}
+		p = p.Clone() // change may have assigned slices of its caller
+		p.SecretsID, p.Volumes, settings.Program = old.SecretsID, cleanVolumes(p.Volumes), &p
+		for i, v := range p.Env {
+			if v.IsSecret && v.Value != "" {
+				values[v.Name], p.Env[i].Value = v.Value, ""
+			}
+		}
+		maps.Copy(values, secrets)
+		return cmp.Or(explainProgramError(p.Check()), stored.update(old.Env, p.Env, values))
+	})
+}
+
+// cleanVolumes cleans the paths of volumes, and drops those that another one includes.
+func cleanVolumes(typed []string) (volumes []string) {
+	for _, dir := range typed {
+		if dir = strings.TrimSpace(dir); dir != "" && !slices.Contains(volumes, path.Clean(dir)) {
+			volumes = append(volumes, path.Clean(dir))
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(volumes), func(dir string) bool {
+		return slices.ContainsFunc(volumes, func(parent string) bool { return strings.HasPrefix(dir, parent+"/") })
+	})
+}
+
+func explainProgramError(err error) error {
+	e, ok := errors.AsType[*circlestate.ProgramError](err)
+	if !ok {
+		return err
+	}
+	most := map[string]int{"memory": circlestate.MaxProgramMemoryMiB, "disk": circlestate.MaxProgramDiskMiB}[e.Setting]
+	return invalidInput("hosted-"+e.Setting, "name", fmt.Sprintf("%.64s", strings.ToValidUTF8(e.Value, "?")), "least", circlestate.MinProgramMiB, "most", most)
+}
+
+// Environment returns the variables of a hosted service as NAME=VALUE, including the secret ones.
+// It replaces ${REDHEN_CLIENT_SECRET}, and ${NAME} for each NAME in vars. Any other $ stays as it is.
+// An error can be temporary, for example until this box has received the vault's key.
+func (r Registry) Environment(s Service, vars map[string]string) (env []string, _ error) {
+	secrets, err := r.readSecrets(s.ID, s.Program)
+	if err != nil {
+		return nil, err
+	}
+	replacer := secrets.replacer(vars)
+	for _, v := range s.Program.Env {
+		if secret, ok := secrets.Variables[v.Name]; v.IsSecret && !ok {
+			return nil, invalidInput("hosted-secret-missing", "name", v.Name)
+		} else if v.IsSecret {
+			v.Value = secret.Value
+		}
+		env = append(env, v.Name+"="+replacer.Replace(v.Value))
+	}
+	return env, nil
+}
+
+// Arguments returns the arguments of a hosted service, with the replacements of [Registry.Environment].
+func (r Registry) Arguments(s Service, vars map[string]string) (args []string, _ error) {
+	secrets, err := r.readSecrets(s.ID, s.Program)
+	for _, arg := range s.Program.Args {
+		args = append(args, secrets.replacer(vars).Replace(arg))
+	}
+	return args, err
+}
