@@ -20,6 +20,10 @@ var (
 	noticeFilePattern = regexp.MustCompile(`(?i)^((notice|patents|copyright)(\.txt|\.md)?|.*-licen[cs]e(\.txt|\.md|\.html)?|third[-_]party[-_](licen[cs]es|notices).*)$`)
 )
 
+// licenseHeaders names, for a module that is published without its repository's licence file, the
+// source file whose first comment states the licence.
+var licenseHeaders = map[string]string{"github.com/rootless-containers/proto/go-proto": "rootlesscontainers.pb.go"}
+
 // describe returns the notice of a module whose files are in source. The notice has the licence
 // files in the directories of the linked packages and in their parent directories.
 func describe(source fs.FS, m *module) (notices.Part, error) {
@@ -28,14 +32,21 @@ func describe(source fs.FS, m *module) (notices.Part, error) {
 	if err != nil {
 		return p, err
 	}
+	header := licenseHeaders[m.Path]
+	if header != "" {
+		names = append(names, header)
+	}
 	var licenses []string
 	for _, name := range names {
 		b, err := fs.ReadFile(source, name)
 		if err != nil {
 			return p, err
 		}
+		if name == header {
+			b, _, _ = bytes.Cut(b, []byte("\n\n"))
+		}
 		p.Texts = append(p.Texts, notices.NewText(name, b))
-		if licenseFilePattern.MatchString(path.Base(name)) {
+		if name == header || licenseFilePattern.MatchString(path.Base(name)) {
 			ids, err := identify(string(b))
 			if err != nil {
 				return p, fmt.Errorf("%s: %w", name, err)
@@ -43,7 +54,7 @@ func describe(source fs.FS, m *module) (notices.Part, error) {
 			licenses = append(licenses, ids...)
 		}
 	}
-	if !slices.ContainsFunc(names, licenseFilePattern.MatchString) {
+	if header == "" && !slices.ContainsFunc(names, licenseFilePattern.MatchString) {
 		return p, errNoLicense
 	}
 	p.License = strings.Join(slices.Compact(slices.Sorted(slices.Values(licenses))), ", ")
@@ -72,7 +83,7 @@ func findNoticeFiles(source fs.FS, packageDirs []string) (names []string, err er
 			case e.IsDir() && isNotice:
 				inside, _ := fs.Glob(source, name+"/*") // the pattern is valid
 				names = append(names, inside...)
-			case e.IsDir() || path.Ext(name) == ".go":
+			case e.IsDir() || path.Ext(name) == ".go" || path.Ext(name) == ".docs": // documentation is not shipped
 			case isNotice || licenseFilePattern.MatchString(e.Name()):
 				names = append(names, name)
 			}
