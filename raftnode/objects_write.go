@@ -32,6 +32,8 @@ type ObjectWrite struct {
 	Put *catalog.Object
 	// Delete lists names to delete. They need not exist.
 	Delete []string
+	// KeepHistory keeps the S3 objects that the write replaces or deletes, as in a protected bucket.
+	KeepHistory bool
 }
 
 // ConditionError means that an [ObjectWrite] changed nothing because a condition did not hold.
@@ -52,7 +54,7 @@ func (e *ConditionError) Error() string {
 // After [ErrPartitioned], [ErrCommitTimeout], [ErrShuttingDown] or the end of ctx, a proposal that
 // was already sent may still be committed. The box sends no further one.
 func (s *Space) WriteObjects(ctx context.Context, author ident.AccountID, w ObjectWrite) (catalog.Object, error) {
-	op := catalog.ObjectOp{Conditions: w.Conditions, Delete: w.Delete}
+	op := catalog.ObjectOp{Conditions: w.Conditions, Delete: w.Delete, KeepHistory: w.KeepHistory}
 	var content *manifest.Content
 	if w.Put != nil {
 		op.PutName, op.ETag, op.Metadata, content = w.Put.Name, w.Put.ETag, w.Put.Metadata, new(w.Put.Content)
@@ -72,11 +74,15 @@ func (s *Space) WriteObjects(ctx context.Context, author ident.AccountID, w Obje
 
 // RestoreObjects returns the S3 objects of a protected bucket to their state at the given time, and
 // reports how many keys changed. The objects that it replaces enter the history. It works in
-// several writes, and can be repeated after an error. It needs no space for chunks.
+// several writes, and can be repeated after an error. It needs no space for chunks. It returns a
+// [ConditionError] while a service holds the lease.
 func (s *Space) RestoreObjects(ctx context.Context, author ident.AccountID, at time.Time) (changed int, _ error) {
 	for cursor := ""; ; {
 		step := &catalog.ObjectRestore{Time: max(at.UnixMilli(), 0), Cursor: cursor}
-		_, out, err := s.commitObjectOp(ctx, author, catalog.ObjectOp{Restore: step}, nil)
+		_, out, err := s.commitObjectOp(ctx, author, catalog.ObjectOp{Restore: step, Conditions: []catalog.ObjectCondition{{Name: catalog.LeaseName, Absent: true}}}, nil)
+		if out.Status == catalog.PreconditionFailed {
+			return changed, &ConditionError{Exists: true}
+		}
 		if err != nil || out.Status != catalog.Done {
 			return changed, cmp.Or(err, ErrNoHistory)
 		}
@@ -132,7 +138,8 @@ func (s *Space) isProtectedBucket() (protected bool, err error) {
 // commitObjectOp commits an operation and waits until local reads show it. The outbox assigns the
 // write's ID and protects its chunks from garbage collection.
 func (s *Space) commitObjectOp(ctx context.Context, author ident.AccountID, op catalog.ObjectOp, c *manifest.Content) (w catalog.Write, out catalog.Outcome, err error) {
-	op.KeepHistory, err = s.isProtectedBucket()
+	isProtected, err := s.isProtectedBucket()
+	op.KeepHistory = op.KeepHistory || isProtected
 	if err = cmp.Or(err, s.checkObjectsWritable(), ctx.Err()); err != nil {
 		return w, out, err
 	}

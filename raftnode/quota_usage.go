@@ -96,6 +96,7 @@ func (rm *diskReclaimer) runUsageCounter(ctx context.Context) {
 			rm.requestReclaim()
 		}
 		before = now
+		rm.reclaimDiscardedObjects()
 		sleepCtx(ctx, rest)
 		rm.activitySignal.wait(ctx, boxHeartbeatInterval, activity, nil)
 	}

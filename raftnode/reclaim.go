@@ -47,6 +47,7 @@ type diskReclaimer struct {
 	recentFailures          map[ident.ShardID]reclaimFailure
 	wake                    chan struct{}             // signals that garbage should be collected; sent by requestReclaim
 	lastReclaimTime         atomic.Pointer[time.Time] // when space was last reclaimed for a write
+	hasDiscardedObjects     atomic.Bool               // set by reclaimDiscardedObjects
 	smallFileGraceBytesUsed atomic.Int64              // bytes used so far of smallFileGraceBytes, the allowance for storing small files on a full disk
 }
 

@@ -98,7 +98,10 @@ func (rm *diskReclaimer) runGarbageClearing(ctx context.Context) {
 		began := time.Now()
 		again = nil
 		rm.gcRoots.wasLastSurveyIncomplete.Store(false)
-		if err := rm.clearGarbageWhile(ctx, func() bool { return rm.quotaEnforcer.isAnyUserShortOfSpace(lowDiskSpaceThresholdBytes) }); err != nil || rm.gcRoots.wasLastSurveyIncomplete.Load() {
+		isForced := rm.hasDiscardedObjects.Swap(false)
+		needsSpace := func() bool { return isForced || rm.quotaEnforcer.isAnyUserShortOfSpace(lowDiskSpaceThresholdBytes) }
+		if err := rm.clearGarbageWhile(ctx, needsSpace); err != nil || rm.gcRoots.wasLastSurveyIncomplete.Load() {
+			rm.hasDiscardedObjects.CompareAndSwap(false, isForced)
 			rm.log.Debug("cannot collect garbage", "err", err)
 			again = time.After(wait)
 		}

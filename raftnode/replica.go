@@ -51,6 +51,7 @@ type replica struct {
 		writes []catalog.Write
 	}
 
+	discards                discardCounter
 	isStateFileTrimmed      atomic.Bool // nothing was deleted permanently since the state file was last trimmed
 	hasPurgedSinceLastErase atomic.Bool // files were deleted permanently since runDeletedDataEraser last visited this replica
 	trimFailed              atomic.Bool // the last attempt to trim the state file failed
@@ -112,6 +113,9 @@ func (r *replica) onWriteApplied(v catalog.View, index uint64, w *catalog.Write,
 	}
 	if r.catalogInfo.update(v, r.core.now()) {
 		r.core.hooks.onFormatLevelUpgraded(r.Shard, v)
+	}
+	if w.Op.Kind == catalog.Objects && res.IsCommitted() && res.WriteOutcome.LogIndex == index {
+		r.discards.count(v, w)
 	}
 	if w.Op.IsPurge() {
 		r.hasPurgedSinceLastErase.Store(true)

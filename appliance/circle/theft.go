@@ -44,6 +44,9 @@ func (c *Circle) ExposedCredentials() (list []ExposedCredential) {
 				a, _ := v.Account(member)
 				e.Title = cmp.Or(a.FullName, a.LoginName)
 			}
+			if s, ok := v.BucketOfCredential(o.Ref); ok {
+				e.Title = s.Name
+			}
 			if o.Ref.Kind == circlestate.CredLink {
 				l, _ := v.ShareLink([32]byte(o.Ref.ID))
 				e.CreatedAt = l.CreatedAt

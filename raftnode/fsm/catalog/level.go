@@ -61,6 +61,9 @@ func (o *Op) MinLevel() uint64 {
 	if slices.ContainsFunc(o.PurgeRefs, TrashRef.isVersion) || o.Objects.namesProgramObject() {
 		return RetentionMinFormatLevel
 	}
+	if o.Objects != nil && o.Objects.PutName == RunKeyName {
+		return RunKeyMinFormatLevel
+	}
 	return o.Kind.MinLevel()
 }
 

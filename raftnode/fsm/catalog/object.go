@@ -16,8 +16,12 @@ const (
 	UploadPrefix   = "u" // a multipart upload; see UploadName
 	PartPrefix     = "p" // a part of a multipart upload; see PartName
 	LeaseName      = "l" // the lease of a service
+	RunKeyName     = "k" // the access key of a service's latest run; see RunKeyMinFormatLevel
 	SetAsidePrefix = "s" // a recovered object that could not take its key; HOUSE/DATE/KEY follows
 )
+
+// RunKeyMinFormatLevel is the format level from which [RunKeyName] is a valid name.
+const RunKeyMinFormatLevel = 4
 
 // Limits of objects. Lengths and sizes are in bytes.
 const (

@@ -37,13 +37,19 @@ func historyKeyAt(name string, endTime int64) []byte {
 
 // ObjectHistoryStart returns the earliest time to which the objects can be restored, in Unix
 // milliseconds. It is zero if no object has ever been discarded.
-func (v View) ObjectHistoryStart() int64 { return v.readMeta().ObjectHistoryStart }
+func (v View) ObjectHistoryStart() int64 {
+	m := v.readMeta()
+	if windows := m.serviceWindows(); len(windows) > 0 {
+		return min(m.ObjectHistoryStart, windows[0].From)
+	}
+	return m.ObjectHistoryStart
+}
 
 // recordObjectEnd adds an object that was replaced or deleted to the history. If keep is false, it
 // records instead that the history is incomplete up to now.
 func (t *writeTxn) recordObjectEnd(o Object, keep bool) {
 	end := max(t.op.ModTime, o.ModTime) // the clocks of two boxes may differ
-	if !keep {
+	if !keep && !t.meta.isInRestoreWindow(o) {
 		t.meta.ObjectHistoryStart = max(t.meta.ObjectHistoryStart, t.op.ModTime)
 		return
 	}
@@ -65,7 +71,9 @@ func (t *writeTxn) deleteHistoryRow(key []byte) {
 	t.meta.Stats.RetainedBytes -= o.Size
 	end := int64(binary.BigEndian.Uint64(key[historyPrefixLen:]))
 	// A row with a date in the future must not prevent all restores until that date.
-	t.meta.ObjectHistoryStart = max(t.meta.ObjectHistoryStart, min(end, max(t.writeWallTime, t.op.ModTime)))
+	end = min(end, max(t.writeWallTime, t.op.ModTime))
+	t.meta.ObjectHistoryStart = max(t.meta.ObjectHistoryStart, end)
+	t.meta.trimRestoreWindows(end)
 }
 
 func (t *writeTxn) purgeObjectHistory() Outcome {
@@ -92,9 +100,11 @@ func (v View) objectAt(name string, at int64) (o Object) {
 // restore can itself be undone.
 func (t *writeTxn) restoreObjects(r ObjectRestore) Outcome {
 	cursor, err := hex.DecodeString(r.Cursor)
-	if err != nil || r.Time < t.meta.ObjectHistoryStart {
+	at, ok := t.meta.restorableTime(r.Time)
+	if err != nil || !ok {
 		return Outcome{Status: NotFound}
 	}
+	t.updateRestoreWindows()
 	out := Outcome{Status: Done}
 	for range objectHistoryBatchSize {
 		var name string
@@ -103,7 +113,7 @@ func (t *writeTxn) restoreObjects(r ObjectRestore) Outcome {
 		}
 		var current Object
 		t.get(objectIndexKey(name), &current)
-		earlier := t.objectAt(name, r.Time)
+		earlier := t.objectAt(name, at)
 		if earlier.Version == current.Version {
 			continue
 		}

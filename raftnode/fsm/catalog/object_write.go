@@ -105,7 +105,7 @@ func isValidObjectName(name string) bool {
 	case UploadPrefix, SetAsidePrefix, ProgramPrefix:
 		return true
 	}
-	return name == LeaseName
+	return name == LeaseName || name == RunKeyName
 }
 
 // applyObjects applies an Objects operation. The outcome's VersionID is the write's own ID exactly
@@ -129,6 +129,7 @@ func (t *writeTxn) applyObjects() Outcome {
 	case op.PurgeHistory:
 		return t.purgeObjectHistory()
 	}
+	t.updateRestoreWindows()
 	for _, name := range op.Delete {
 		t.deleteObject(name, op.KeepHistory)
 	}

@@ -57,6 +57,8 @@ type catalogMeta struct {
 	// The date and the catalog time at which a space that already had nodes reached format level 4.
 	NodeHistoryStart     int64 `cbor:"13,keyasint,omitempty"`
 	NodeHistoryStartTime int64 `cbor:"14,keyasint,omitempty"`
+
+	RestoreWindows []restoreWindow `cbor:"18,keyasint,omitempty"` // from format level 4 on
 }
 
 // nodeLocation records the parent directory and name of a node.

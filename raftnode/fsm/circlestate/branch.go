@@ -170,7 +170,7 @@ func (b *branchDiff) mergeNewAccount(a Account) {
 // space passes to the member that [Space.NextOwner] names, or else to the keeper of the merging box, so
 // that its content is kept.
 func (b *branchDiff) mergeNewSpace(s Space, box ident.BoxID) {
-	if !b.targetLacksSpace(s.ID) || s.Bucket != nil && b.target.FormatLevel() < BucketMinFormatLevel {
+	if !b.targetLacksSpace(s.ID) || b.target.bucketNeedsUpgrade(s) {
 		return
 	}
 	sourceOwner, _ := b.source.Account(s.OwnerID)
@@ -192,7 +192,9 @@ func (b *branchDiff) mergeNewSpace(s Space, box ident.BoxID) {
 	if spec.Space.Name = b.uniqueSpaceName(s.Name); b.target.FormatLevel() >= ThreeWayMergeMinFormatLevel {
 		spec.Space.FormerName = s.formerNameAfterRenaming(spec.Space.Name)
 	}
-	spec.Space.Bucket = s.Bucket
+	if spec.Space.Bucket = s.Bucket; s.Bucket != nil && b.target.FormatLevel() < BucketWebMinFormatLevel {
+		spec.Space.Bucket = &Bucket{IsProtected: s.Bucket.IsProtected}
+	}
 	spec.Space.IsSharedFolder = s.IsSharedFolder && b.target.FormatLevel() >= 2
 	if b.target.FormatLevel() >= SelectionMinFormatLevel {
 		spec.Space.Selection = s.Selection

@@ -42,6 +42,7 @@ func (b *branchDiff) mergeSharing(t Space) {
 	b.mergeSite(m, t)
 	b.mergeSoftDelete(t, m.DeletedAt != 0)
 	b.mergeBucket(m, t)
+	b.mergeBucketWebSettings(m, t)
 	b.mergeDroppedLinks(t.ID)
 	b.mergeMembers(m, t)
 	// The owner and the share links depend on who manages the space. They are therefore merged only

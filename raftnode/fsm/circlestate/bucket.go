@@ -25,6 +25,11 @@ type Bucket struct {
 	// IsProtected makes the bucket keep replaced and deleted objects for 30 days. The bucket of a
 	// service cannot be protected.
 	IsProtected bool `cbor:"1,keyasint,omitempty"`
+	// CORS and PublicPrefixes require BucketWebMinFormatLevel.
+	CORS []CORSRule `cbor:"2,keyasint,omitempty"`
+	// PublicPrefixes lets anyone read the objects whose keys begin with one of them. The empty
+	// prefix covers the whole bucket.
+	PublicPrefixes []string `cbor:"3,keyasint,omitempty"`
 }
 
 // Service holds the OpenID Connect client settings of a service. A service is a space that is both
@@ -63,11 +68,12 @@ type RunnerToken struct {
 	SecretHash [32]byte      `cbor:"2,keyasint"`
 }
 
-// SetBucket replaces the settings of an existing bucket.
+// SetBucket replaces one setting of an existing bucket, and ignores the other fields of Bucket.
 type SetBucket struct {
 	Space         ident.ShardID  `cbor:"1,keyasint"`
 	Bucket        Bucket         `cbor:"2,keyasint"`
 	BranchHistory *BranchHistory `cbor:"3,keyasint,omitempty"`
+	Setting       BucketSetting  `cbor:"4,keyasint,omitempty"`
 }
 
 // IsService reports whether the space is a service.
@@ -100,14 +106,14 @@ func (v View) withExposure(account ident.AccountID, p AppPassword) AppPassword {
 	return p
 }
 
-// CheckBucketName returns an error unless s is a space name that S3 also allows for a bucket: at
-// least three characters that form a lower-case host name and not an IP address.
+// CheckBucketName returns an error unless s is a name that S3 allows for a bucket: 3 to 63
+// characters that form a lower-case host name and not an IP address.
 func CheckBucketName(s string) error {
 	_, err := netip.ParseAddr(s)
-	if len(s) < 3 || err == nil || slices.ContainsFunc(strings.Split(s, "."), func(l string) bool { return !isDNSLabel(l) }) {
+	if len(s) < 3 || len(s) > MaxBucketNameLen || err == nil || slices.ContainsFunc(strings.Split(s, "."), func(l string) bool { return !isDNSLabel(l) }) {
 		return fmt.Errorf("%.32q is not a valid bucket name", s)
 	}
-	return CheckName(s)
+	return nil
 }
 
 // checkBucket rejects settings that contradict each other about whether s is a bucket or a service.
@@ -115,12 +121,12 @@ func (s *Space) checkBucket() error {
 	switch {
 	case s.IsService() != (s.Bucket != nil && s.Site != nil):
 		return errors.New("a service, and only a service, is both a bucket and a site")
-	case s.FormerName != "" && CheckName(s.FormerName) != nil:
+	case s.FormerName != "" && s.checkName(s.FormerName) != nil:
 		return errInvalidName
 	case s.IsService() && s.IsProtectedBucket():
 		return errors.New("the bucket of a service cannot be protected")
 	}
-	return nil
+	return s.Bucket.check()
 }
 
 func (s *Service) check() error {
@@ -153,18 +159,25 @@ func (p *AppPassword) checkKind() error {
 	return nil
 }
 
-func (c *SetBucket) check() error { return c.BranchHistory.check() }
+func (c *SetBucket) check() error {
+	if c.Setting > BucketPublicPrefixes {
+		return errOutOfBounds
+	}
+	return errors.Join(c.Bucket.check(), c.BranchHistory.check())
+}
 
 func (c *SetBucket) apply(t *txn) ResultCode {
 	s, ok := t.Space(c.Space)
 	if !ok || s.Bucket == nil {
 		return NotFound
 	}
-	if s.Bucket = &c.Bucket; s.checkBucket() != nil {
+	next := s.Bucket.with(c.Setting, c.Bucket)
+	t.trackPublicOrigin(s, next, c.BranchHistory != nil)
+	if s.Bucket = &next; s.checkBucket() != nil {
 		return Invalid
 	}
 	t.putSpace(s)
-	return t.recordChange(historyKey(s.ID, settingBucket, ""), c.BranchHistory)
+	return t.recordChange(c.Setting.historyKey(s.ID), c.BranchHistory)
 }
 
 // revokeCredentialsFor removes the access keys and runner tokens that are valid only for the given
@@ -184,7 +197,7 @@ func (t *txn) revokeCredentialsFor(id ident.ShardID) {
 // mergeBucket merges the settings of a bucket from a diverged circle state. If both sides changed
 // them, the bucket is protected unless both turned protection off.
 func (b *branchDiff) mergeBucket(source, target Space) {
-	changes, concurrent := b.unmergedChanges(historyKey(target.ID, settingBucket, ""))
+	changes, concurrent := b.unmergedChanges(BucketProtection.historyKey(target.ID))
 	if changes == nil || target.Bucket == nil || target.IsService() {
 		return
 	}
@@ -198,7 +211,7 @@ func (b *branchDiff) mergeBucket(source, target Space) {
 // be kept.
 func BranchNeedsUpgrade(source, target View) bool {
 	return slices.ContainsFunc(source.Spaces(), func(s Space) bool {
-		return s.Bucket != nil && target.FormatLevel() < BucketMinFormatLevel || s.Program() != nil && target.FormatLevel() < ProgramMinFormatLevel
+		return target.bucketNeedsUpgrade(s) || s.Program() != nil && target.FormatLevel() < ProgramMinFormatLevel
 	})
 }
 

@@ -129,7 +129,7 @@ func (t *circleMergeTxn) combineSpaces(s, incoming Space) Space {
 		return s
 	}
 	if s.Bucket != nil && !s.IsService() && incoming.IsProtectedBucket() {
-		s.Bucket = incoming.Bucket // a bucket stays protected if either circle protects it
+		s.Bucket = new(s.Bucket.with(BucketProtection, *incoming.Bucket)) // a bucket stays protected if either circle protects it
 	}
 	if !t.isActiveAccount(s.OwnerID) && t.isActiveAccount(incoming.OwnerID) {
 		s.OwnerID = incoming.OwnerID

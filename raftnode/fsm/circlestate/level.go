@@ -49,6 +49,9 @@ func (c *Command) RequiredLevel() uint64 {
 		if a.Ref.Kind == CredProgram {
 			return ProgramMinFormatLevel
 		}
+		if a.Ref.Kind == CredPublicBucket {
+			return BucketWebMinFormatLevel
+		}
 		if a.Ref.Kind == CredShare {
 			return ShareMinFormatLevel
 		}
@@ -61,6 +64,9 @@ func (c *Command) RequiredLevel() uint64 {
 		}
 		return 2
 	case *SetBucket:
+		if a.Setting != BucketProtection || a.Bucket.hasWebSettings() {
+			return BucketWebMinFormatLevel
+		}
 		return BucketMinFormatLevel
 	case *AddAppPassword:
 		return a.AppPassword.requiredLevel()
@@ -126,6 +132,9 @@ func (s *Space) requiredLevel() uint64 {
 	}
 	if s != nil && slices.ContainsFunc(s.Members, func(m SpaceMember) bool { return m.CanEdit }) {
 		return ShareMinFormatLevel
+	}
+	if s != nil && (s.Bucket.hasWebSettings() || len(s.Name) > maxLoginLen) {
+		return BucketWebMinFormatLevel
 	}
 	if s != nil && (s.Bucket != nil || s.IsService()) {
 		return BucketMinFormatLevel

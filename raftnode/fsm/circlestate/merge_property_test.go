@@ -35,6 +35,15 @@ func editService(edit func(*Service)) func(side) Command {
 	return func(s side) Command { return s.editSite(serviceID, func(site *Site) { edit(site.Service) }) }
 }
 
+func setWebSetting(id ident.ShardID, setting BucketSetting) func(side) Command {
+	return func(s side) Command {
+		if s.view().FormatLevel() < BucketWebMinFormatLevel {
+			return Command{}
+		}
+		return Command{SetBucket: &SetBucket{Space: id, Setting: setting, Bucket: Bucket{CORS: []CORSRule{{ID: "new"}}, PublicPrefixes: []string{"new/"}}}}
+	}
+}
+
 func editAlbum(edit func(*Space)) func(side) Command {
 	return func(s side) Command { return s.editSpace(albumID, edit) }
 }
@@ -118,6 +127,8 @@ func commandRows() []commandRow {
 		{kind: "SetSite", name: "program", command: editService(func(s *Service) { s.Program = testProgram() })},
 		{kind: "SetSite", name: "redirect", command: editService(func(s *Service) { s.RedirectURIs = []string{"https://new.example/cb"} })},
 		{kind: "SetBucket", command: always(Command{SetBucket: &SetBucket{Space: bucketID, Bucket: Bucket{IsProtected: true}}})},
+		{kind: "SetBucket", name: "CORS", command: setWebSetting(serviceID, BucketCORS)},
+		{kind: "SetBucket", name: "public", command: setWebSetting(bucketID, BucketPublicPrefixes)},
 		{kind: "PutShareLink", name: "new", command: step("link 2 a look send")},
 		{kind: "PutShareLink", name: "password", isBoundToCircle: true, command: step("link 1 b look *x")},
 		{kind: "DropShareLink", isBoundToCircle: true, command: step("drop 3")},
@@ -198,7 +209,10 @@ func (s side) facts() map[string]string {
 			site.Service = nil
 			addFields("site "+sp.Name, *site)
 		}
-		sp.Members, sp.Site, sp.InitialReplicas, sp.CreatedAt, sp.ModifiedAtIndex = nil, nil, nil, 0, 0
+		if sp.Bucket != nil {
+			addFields("bucket "+sp.Name, *sp.Bucket)
+		}
+		sp.Members, sp.Site, sp.Bucket, sp.InitialReplicas, sp.CreatedAt, sp.ModifiedAtIndex = nil, nil, nil, nil, 0, 0
 		addFields("space "+sp.Name, sp)
 	}
 	for _, right := range s.shareRights() {

@@ -41,6 +41,10 @@ const (
 	// CredProgram stands for the program of a service, and requires ProgramMinFormatLevel. Account is
 	// empty; see [View.ServiceOfProgram] for the ID.
 	CredProgram CredentialKind = 12
+
+	// CredPublicBucket stands for making objects of a bucket public, and requires
+	// BucketWebMinFormatLevel. Account is the owner, and ID is the bucket's ID followed by the box's.
+	CredPublicBucket CredentialKind = 13
 )
 
 // CredentialOrigin records the box at which a credential was created, so that the credential can be
@@ -112,6 +116,9 @@ func (v View) credentialExists(ref CredentialRef) bool {
 	case CredProgram:
 		_, ok := v.ServiceOfProgram(ref)
 		return ok
+	case CredPublicBucket:
+		_, ok := v.BucketOfCredential(ref)
+		return ok
 	case CredBox:
 		return v.Roster().IsActive(ident.BoxID(ref.ID))
 	}
@@ -144,7 +151,7 @@ func (t *txn) trackOrigins(a Account) {
 	switch {
 	case a.IsRemoved:
 		for key, o := range scanTable[CredentialOrigin](t.View, tableCredentialOrigins) {
-			if o.Ref.Account == a.ID && o.Ref.Kind != CredLink && o.Ref.Kind != CredShare { // links in shared spaces and shares outlive their creator's account
+			if o.Ref.Account == a.ID && o.Ref.Kind != CredLink && o.Ref.Kind != CredShare && o.Ref.Kind != CredPublicBucket { // these outlive their creator's account
 				t.delete(append([]byte{tableCredentialOrigins}, key...))
 			}
 		}
@@ -183,7 +190,7 @@ func (r CredentialRef) check() error {
 	if r.Kind == CredProgram && r.Account == "" && len(r.ID) <= 255 {
 		return nil
 	}
-	if r.Kind < CredAccount || r.Kind > CredClientSecret && r.Kind != CredShare || len(r.ID) > 255 || r.Kind == CredLink && len(r.ID) != 32 {
+	if r.Kind < CredAccount || r.Kind > CredClientSecret && r.Kind != CredShare && r.Kind != CredPublicBucket || len(r.ID) > 255 || r.Kind == CredLink && len(r.ID) != 32 {
 		return errors.New("invalid credential reference")
 	}
 	return checkHexID(string(r.Account))

@@ -351,7 +351,7 @@ func (s *Space) check() error {
 	if s.ID <= ident.CircleShard || s.DesiredCopyCount < 0 || s.DesiredCopyCount > MaxCopies {
 		return fmt.Errorf("space %v with %d copies", s.ID, s.DesiredCopyCount)
 	}
-	return errors.Join(CheckName(s.Name), checkText(s.Title), checkHexID(string(s.OwnerID)), s.checkMembers(), s.Site.check(), s.checkBucket())
+	return errors.Join(s.checkName(s.Name), checkText(s.Title), checkHexID(string(s.OwnerID)), s.checkMembers(), s.Site.check(), s.checkBucket())
 }
 
 func (s *SpaceSpec) check() error {

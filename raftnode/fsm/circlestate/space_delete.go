@@ -84,6 +84,9 @@ func (t *txn) purgeSpace(s Space) {
 		t.deleteOrigin(ref)
 	}
 	t.forgetProgram(s.ID)
+	if s.Bucket != nil {
+		t.trackPublicOrigin(s, Bucket{}, false)
+	}
 	t.releaseDomains(s)
 	t.delete(spaceKey(s.ID))
 	t.delete(spaceNameKey(s.Name))

@@ -140,6 +140,9 @@ func (t *txn) revokeCredential(o CredentialOrigin) ResultCode {
 		s, _ := t.ServiceOfProgram(o.Ref)
 		t.stopProgram(s)
 		return Done
+	case CredPublicBucket:
+		s, _ := t.BucketOfCredential(o.Ref)
+		return (&SetBucket{Space: s.ID, Setting: BucketPublicPrefixes}).apply(t)
 	case CredPassword:
 		a.AppPasswords = slices.DeleteFunc(a.AppPasswords, func(d AppPassword) bool { return d.CreatedAt >= o.CreatedAt })
 		a.Passkeys = slices.DeleteFunc(a.Passkeys, func(p Passkey) bool { return p.CreatedAt >= o.CreatedAt })

@@ -109,6 +109,7 @@ var (
 // The credentials and settings of a shared space or of the circle.
 var (
 	AlbumLinks     = add("Album and website links", NotExported, Reviewed, OldCircleOnly, Kept, Kept, NotCounted)
+	PublicBuckets  = add("Public access to buckets", NotExported, Reviewed, Kept, Kept, Kept, NotCounted)
 	Domains        = add("Domains of websites", NotExported, Kept, OldCircleOnly, Kept, Kept, NotCounted)
 	ClientSecrets  = add("Client secrets", NotExported, Revoked, Kept, Kept, Kept, NotCounted)
 	ProgramSecrets = add("Secrets of programs", NotExported, ReplaceByHand, Kept, Kept, Kept, NotCounted, "value/service")
