@@ -32,6 +32,19 @@ type geometry struct {
 	// firstMetaBlock is zero in a new file system. Otherwise the geometry describes only the groups
 	// that [Grow] adds, and this is the length of the table that follows the superblock.
 	firstMetaBlock int64
+	hasSmallFiles  bool // selects four times as many inodes
+}
+
+// groupInodes returns the number of inodes in each group.
+func (g geometry) groupInodes() int64 {
+	if g.hasSmallFiles {
+		return 4 * inodesPerGroup
+	}
+	return inodesPerGroup
+}
+
+func (g geometry) groupInodeBlocks() int64 {
+	return g.groupInodes() / inodesPerGroup * inodeTableBlocks
 }
 
 // newGeometry returns the geometry of a file system of at most size bytes.
@@ -91,7 +104,7 @@ func (g geometry) inodeBitmap(group int64) int64 { return g.blockBitmap(group) +
 func (g geometry) inodeTable(group int64) int64  { return g.blockBitmap(group) + 2 }
 
 // These three return the first block of each file in a new file system.
-func (g geometry) rootDir() int64      { return g.inodeTable(0) + inodeTableBlocks }
+func (g geometry) rootDir() int64      { return g.inodeTable(0) + g.groupInodeBlocks() }
 func (g geometry) lostFoundDir() int64 { return g.rootDir() + 1 }
 func (g geometry) journal() int64      { return g.rootDir() + 2 }
 
@@ -115,7 +128,7 @@ func (g geometry) usedBlocks(group int64) int64 {
 	if group == 0 {
 		return g.journal() + g.journalBlocks()
 	}
-	return g.inodeTable(group) + inodeTableBlocks - group*blocksPerGroup
+	return g.inodeTable(group) + g.groupInodeBlocks() - group*blocksPerGroup
 }
 
 func (g geometry) freeBlocks(group int64) int64 { return g.blocksIn(group) - g.usedBlocks(group) }

@@ -26,6 +26,21 @@ func Create(dst io.WriterAt, size int64, label string) error {
 	if err != nil {
 		return err
 	}
+	return create(dst, g, label)
+}
+
+// CreateForSmallFiles is like [Create], with one inode for every 8 KiB instead of 32 KiB. The size
+// must be below 32 TiB, and [Grow] does not support the result.
+func CreateForSmallFiles(dst io.WriterAt, size int64, label string) error {
+	g, err := newGeometry(size)
+	if err != nil {
+		return err
+	}
+	g.hasSmallFiles = true
+	return create(dst, g.withWholeMetadata(), label)
+}
+
+func create(dst io.WriterAt, g geometry, label string) error {
 	f := &formatter{geometry: g, dst: dst, now: uint32(time.Now().Unix())}
 	rand.Read(f.uuid[:])                                            // never fails
 	f.uuid[6], f.uuid[8] = f.uuid[6]&0x0f|0x40, f.uuid[8]&0x3f|0x80 // version 4 (RFC 9562)
@@ -126,7 +141,7 @@ func (f *formatter) inodeChecksumSeed(number uint32) uint32 {
 // encoded descriptor.
 func (f *formatter) writeGroup(group int64) []byte {
 	d := groupDescriptor{
-		FreeBlocksCountLo: uint16(f.freeBlocks(group)), FreeInodesCountLo: inodesPerGroup,
+		FreeBlocksCountLo: uint16(f.freeBlocks(group)), FreeInodesCountLo: uint16(f.groupInodes()),
 		Flags: groupInodeUninit | groupBlockUninit,
 	}
 	d.BlockBitmapLo, d.BlockBitmapHi = split64(f.blockBitmap(group))
@@ -139,10 +154,10 @@ func (f *formatter) writeGroup(group int64) []byte {
 		d.BlockBitmapCsumLo, d.BlockBitmapCsumHi = split32(crc32c(f.checksumSeed, bits))
 	}
 	if group == 0 {
-		bits := bitmap(lostFoundInode, inodesPerGroup)
+		bits := bitmap(lostFoundInode, f.groupInodes())
 		f.writeAt(f.inodeBitmap(group)*blockSize, bits)
 		d.Flags &^= groupInodeUninit
-		d.InodeBitmapCsumLo, d.InodeBitmapCsumHi = split32(crc32c(f.checksumSeed, bits[:inodesPerGroup/8]))
+		d.InodeBitmapCsumLo, d.InodeBitmapCsumHi = split32(crc32c(f.checksumSeed, bits[:f.groupInodes()/8]))
 		d.FreeInodesCountLo -= lostFoundInode
 		d.UsedDirsCountLo = 2
 	}
@@ -166,7 +181,7 @@ func (f *formatter) writeSuperblocks(label string, descriptors []byte) {
 		FeatureCompat: featureCompat, FeatureIncompat: featureIncompat, FeatureROCompat: featureROCompat,
 		LogBlockSize: 2, LogClusterSize: 2, BlocksPerGroup: blocksPerGroup, ClustersPerGroup: blocksPerGroup, // 1024<<2 bytes
 		DescSize: descriptorSize, BackupBgs: f.backupGroups(), ChecksumType: checksumCRC32C,
-		InodesPerGroup: inodesPerGroup, InodesCount: uint32(f.groups * inodesPerGroup), FirstIno: lostFoundInode,
+		InodesPerGroup: uint32(f.groupInodes()), InodesCount: uint32(f.groups * f.groupInodes()), FirstIno: lostFoundInode,
 		InodeSize: inodeSize, MinExtraIsize: extraInodeSize, WantExtraIsize: extraInodeSize,
 		JournalInum: journalInode, JnlBackupType: 1, JnlBlocks: singleExtent(f.journal(), f.journalBlocks()),
 		JnlSize: uint32(f.journalBlocks() * blockSize), DefHashVersion: hashHalfMD4, Flags: flagUnsignedHash,
