@@ -16,10 +16,21 @@ const memoryLimitPercent = 60
 
 // SetMemoryLimit sets the Go runtime's soft memory limit according to the memory that is available
 // to the process. It does nothing if GOMEMLIMIT is set.
-func SetMemoryLimit() {
+func SetMemoryLimit() { ReserveMemory(0) }
+
+// ReserveMemory is like [SetMemoryLimit], but leaves reservedBytes to hosted programs. Each call
+// replaces the previous reservation.
+func ReserveMemory(reservedBytes int64) {
 	if have := availableMemory(os.DirFS("/")); have > 0 && os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(have / 100 * memoryLimitPercent)
+		debug.SetMemoryLimit(memoryLimit(have, reservedBytes))
 	}
+}
+
+// memoryLimit returns the Go runtime's share of the memory that is not reserved. A reservation never
+// lowers it below the share on the smallest board, where the collector would run without pause.
+func memoryLimit(have, reserved int64) int64 {
+	const smallestBoardBytes = 400 << 20
+	return max(have-reserved, min(have, smallestBoardBytes)) / 100 * memoryLimitPercent
 }
 
 // availableMemory returns the smallest of the machine's memory, the limits of this process's
