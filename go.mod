@@ -21,6 +21,7 @@ require (
 	github.com/gokrazy/tools v0.0.0-20260109180632-8ed49b4fafc7 // gok, which builds an image's root file system; systemd-boot
 	github.com/google/go-cmp v0.7.0 // readable diffs in tests
 	github.com/google/go-containerregistry v0.22.1 // image references, manifests and registry logins, for hosted services
+	github.com/google/nftables v0.3.0 // the firewall of a hosted program
 	github.com/huin/goupnp v1.3.0 // asks a UPnP router for an exact port, which go-libp2p cannot do; go-libp2p already depends on it
 	github.com/insomniacslk/dhcp v0.0.0-20260901064844-234b97448fae // DHCP server for the Wi-Fi access point that a box opens
 	github.com/jackpal/go-nat-pmp v1.0.2 // asks a NAT-PMP router for an exact port; go-libp2p already depends on it
@@ -40,10 +41,13 @@ require (
 	github.com/mdlayher/wifi v0.10.0 // scans for and joins Wi-Fi networks
 	github.com/mholt/acmez/v3 v3.1.7 // the ACME types in certmagic's API
 	github.com/miekg/dns v1.1.73 // signed dynamic DNS updates of address records
+	github.com/moby/profiles/seccomp v0.3.0 // Docker's list of the system calls that a container may use
+	github.com/moby/sys/user v0.4.0 // finds the user of a container image in its passwd file; umoci already depends on it
 	github.com/mozillazg/go-unidecode v0.2.0 // transliterates names for host names and logins; unchanged since 2022, and it must stay so, because existing host names depend on its tables
 	github.com/mr-tron/base58 v1.3.0 // the text encoding of peer IDs
 	github.com/multiformats/go-multiaddr v0.16.1 // libp2p's address format
 	github.com/multiformats/go-multistream v0.6.1 // distinguishes an unsupported protocol from a broken stream
+	github.com/opencontainers/runtime-spec v1.2.1 // the configuration file of crun
 	github.com/opencontainers/umoci v0.6.0 // unpacks the layers of container images
 	github.com/pion/logging v0.2.4 // the logger interface that pion/mdns requires
 	github.com/pion/mdns/v2 v2.2.2 // answers mDNS queries for NAME.local
@@ -153,7 +157,6 @@ require (
 	github.com/mikioh/tcpinfo v0.0.0-20190314235526-30a79bb1804b // indirect
 	github.com/mikioh/tcpopt v0.0.0-20190314235656-172688c1accc // indirect
 	github.com/minio/sha256-simd v1.0.1 // indirect
-	github.com/moby/sys/user v0.4.0 // indirect
 	github.com/moby/sys/userns v0.1.0 // indirect
 	github.com/multiformats/go-base32 v0.1.0 // indirect
 	github.com/multiformats/go-base36 v0.2.0 // indirect
@@ -165,7 +168,6 @@ require (
 	github.com/munnerz/goautoneg v0.0.0-20191010083416-a7dc8b61c822 // indirect
 	github.com/opencontainers/go-digest v1.0.0 // indirect
 	github.com/opencontainers/image-spec v1.1.1 // indirect
-	github.com/opencontainers/runtime-spec v1.2.1 // indirect
 	github.com/pbnjay/memory v0.0.0-20210728143218-7b4eea64cf58 // indirect
 	github.com/philhofer/fwd v1.2.0 // indirect
 	github.com/pierrec/lz4/v4 v4.1.26 // indirect

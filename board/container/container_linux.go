@@ -1,0 +1,331 @@
+package container
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	startTimeout = 2 * time.Minute
+	execTimeout  = time.Hour
+	killedCode   = 128 + int(syscall.SIGKILL)
+)
+
+// Container is a program that has been started.
+type Container struct {
+	bundle
+	programDir string
+	cgroup     cgroup
+	init       *os.Process // catatonit; when it exits, the kernel kills all other processes
+	program    *os.Process
+	exited     chan struct{} // closed after the cleanup, when waitErr is set
+	waitErr    error
+
+	isKilled, isFrozen atomic.Bool
+	commands           atomic.Int64 // counts the runs of crun
+	// startMu is held while the container is frozen and while a command starts.
+	startMu sync.Mutex
+}
+
+// Start starts a program, and returns when it runs. A disk has at most one container at a time.
+func (r *Runtime) Start(s Spec) (*Container, error) {
+	if err := r.Check(); err != nil {
+		return nil, err
+	}
+	s.MemoryBytes &^= 1<<20 - 1 // the kernel rounds to pages
+	c := &Container{programDir: r.cfg.ProgramDir, cgroup: cgroup(s.Disk.key), exited: make(chan struct{})}
+	c.bundle = bundle{Spec: s, dir: filepath.Join(s.Disk.runDir, "bundle")}
+	if err := os.Mkdir(c.dir, 0o700); err != nil {
+		return nil, wrap(ErrCannotStart, err)
+	}
+	run, err := c.start()
+	if err != nil {
+		if usage, usageErr := s.Disk.Usage(); usageErr == nil && usage.FreeBytes == 0 {
+			err = wrap(ErrDiskFull, err)
+		}
+		return nil, errors.Join(err, c.cleanUp())
+	}
+	c.program = run.process
+	go func() {
+		defer close(c.exited)
+		if code := run.wait(); code != 0 {
+			c.waitErr = &ExitError{Code: code, IsOutOfMemory: code == killedCode && !c.isKilled.Load() && c.cgroup.hasRunOutOfMemory()}
+		}
+		c.cleanUp() // closing the disk tries again, and reports a failure
+	}()
+	return c, nil
+}
+
+func (c *Container) start() (*crunProcess, error) {
+	if c.MemoryBytes <= 0 {
+		return nil, wrap(ErrNoLimits, errors.New("no memory limit is set"))
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
+	defer cancel()
+	version, err := exec.CommandContext(ctx, filepath.Join(c.programDir, "crun"), "--version").Output()
+	if err != nil {
+		return nil, wrap(ErrUnsupported, err)
+	} else if !strings.Contains(string(version), "+SECCOMP") {
+		return nil, wrap(ErrNoIsolation, errors.New("crun was built without seccomp"))
+	}
+	if err := c.cgroup.create(c.MemoryBytes, c.Disk.device); err != nil {
+		return nil, wrap(ErrNoLimits, err)
+	}
+	if err := c.prepare(); err != nil {
+		return nil, err
+	}
+	if err := c.startInit(); err != nil {
+		return nil, wrap(ErrNoIsolation, err)
+	}
+	if err := c.writeConfig(c.init.Pid); err != nil {
+		return nil, wrap(ErrNoIsolation, err)
+	}
+	return c.startCrun(ctx, nil, c.Output, "run", "--no-new-keyring", "--bundle", c.dir)
+}
+
+// startInit starts catatonit as PID 1 of new user and PID namespaces, which crun then joins. As a
+// direct child it can get SIGKILL when this process dies, which crun cannot arrange. The program
+// cannot trace it or read its memory, because its user ID does not exist in the container.
+func (c *Container) startInit() error {
+	ids := []syscall.SysProcIDMap{{HostID: int(c.Disk.IDOffset()), Size: IDCount}}
+	cmd := &exec.Cmd{Path: "/catatonit", Args: []string{"catatonit", "-P"}, Env: []string{}, Dir: "/", SysProcAttr: &syscall.SysProcAttr{
+		Chroot: c.programDir, Setsid: true, Pdeathsig: syscall.SIGKILL, Cloneflags: unix.CLONE_NEWUSER | unix.CLONE_NEWPID,
+		UidMappings: ids, GidMappings: ids, GidMappingsEnableSetgroups: true,
+	}}
+	started := make(chan error, 2)
+	go func() {
+		started <- c.Network.program.run(func() error {
+			if err := cmd.Start(); err != nil {
+				return err
+			}
+			started <- nil
+			return cmd.Wait() // the parent-death signal would also come if this thread ended
+		})
+	}()
+	err := <-started
+	c.init = cmd.Process
+	return err
+}
+
+func (c *Container) cleanUp() error {
+	if c.init != nil {
+		c.init.Kill() // fails if it has exited
+	}
+	return errors.Join(c.cgroup.remove(), unmountAndRemove(c.dir))
+}
+
+// Wait returns when the program and all its processes have ended. The error is nil or an
+// [*ExitError]. Wait may be called any number of times.
+func (c *Container) Wait() error {
+	<-c.exited
+	return c.waitErr
+}
+
+// Signal sends a signal to the program's first process.
+func (c *Container) Signal(s os.Signal) error { return c.program.Signal(s) }
+
+// Kill kills all processes, also in a frozen container, and waits until they have ended.
+func (c *Container) Kill() error {
+	c.isKilled.Store(true)
+	c.init.Kill() // fails if it has exited
+	return retry(kernelTimeout, func() error {
+		select {
+		case <-c.exited:
+			return nil
+		default:
+			return errors.Join(errors.New("kill the program: it does not end"), c.Thaw())
+		}
+	})
+}
+
+// Freeze stops all processes until [Container.Thaw]. If it fails, they keep running.
+func (c *Container) Freeze() error {
+	c.startMu.Lock()
+	err := c.cgroup.freeze()
+	if c.isFrozen.Store(true); err != nil {
+		return errors.Join(fmt.Errorf("freeze the program: %w", err), c.Thaw())
+	}
+	return nil
+}
+
+// Thaw continues a frozen container. It does nothing to any other.
+func (c *Container) Thaw() error {
+	if !c.isFrozen.Swap(false) {
+		return nil
+	}
+	defer c.startMu.Unlock()
+	return c.cgroup.thaw()
+}
+
+// Exec runs a command in the container, with the program's user, environment and limits, and returns
+// its exit code. It kills the command when ctx is done or after an hour. stdin may be nil.
+func (c *Container) Exec(ctx context.Context, args []string, stdin io.Reader, output io.Writer) (int, error) {
+	ctx, cancel := context.WithTimeout(ctx, execTimeout)
+	defer cancel()
+	run, err := c.startCommand(ctx, args, stdin, output)
+	if err != nil {
+		return 0, err
+	}
+	defer context.AfterFunc(ctx, run.kill)()
+	return run.wait(), ctx.Err()
+}
+
+func (c *Container) startCommand(ctx context.Context, args []string, stdin io.Reader, output io.Writer) (*crunProcess, error) {
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	for ; !c.startMu.TryLock(); time.Sleep(10 * time.Millisecond) {
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+	}
+	defer c.startMu.Unlock()
+	process := c.process
+	process.Args = args
+	if c.program.Signal(syscall.Signal(0)) != nil || writeJSON(c.path("command.json"), process) != nil {
+		return nil, wrap(ErrCannotStart, os.ErrProcessDone)
+	}
+	return c.startCrun(ctx, stdin, output, "exec", "--process", c.path("command.json"))
+}
+
+// crunProcess is a run of crun that waits for one process in the container.
+type crunProcess struct {
+	cmd     *exec.Cmd
+	process *os.Process
+	exited  chan struct{} // closed when crun has exited and the output is copied
+}
+
+// startCrun runs crun, and returns when that has started its process. ctx limits only the start.
+func (c *Container) startCrun(ctx context.Context, stdin io.Reader, output io.Writer, args ...string) (*crunProcess, error) {
+	base := c.path(fmt.Sprint("crun", c.commands.Add(1)))
+	defer os.Remove(base + ".pid")
+	defer os.Remove(base + ".log")
+	args = append([]string{"--root", c.path("state"), "--log", base + ".log"}, append(args, "--pid-file", base+".pid", "program")...)
+	p := &crunProcess{cmd: exec.Command(filepath.Join(c.programDir, "crun"), args...), exited: make(chan struct{})}
+	if err := p.start(stdin, output); err != nil {
+		return nil, wrap(ErrCannotStart, err)
+	}
+	for hasExited := false; ; {
+		if pid, _ := strconv.Atoi(readText(base + ".pid")); pid > 0 {
+			p.process, _ = os.FindProcess(pid) // never fails on Linux
+			return p, nil
+		} else if hasExited {
+			_, reason, _ := strings.Cut(readText(base+".log"), "Z: ") // after the time
+			return nil, wrap(ErrCannotStart, fmt.Errorf("crun: %s", reason))
+		}
+		select {
+		case <-ctx.Done():
+			p.cmd.Process.Kill() // fails if it has exited
+			p.wait()
+			return nil, wrap(ErrCannotStart, ctx.Err())
+		case <-p.exited:
+			hasExited = true
+		case <-time.After(2 * time.Millisecond):
+		}
+	}
+}
+
+func (p *crunProcess) start(stdin io.Reader, output io.Writer) error {
+	r, w, err := os.Pipe()
+	if err != nil {
+		return err
+	}
+	defer w.Close()
+	p.cmd.Stdout, p.cmd.Stderr, p.cmd.Env, p.cmd.SysProcAttr = w, w, []string{}, &syscall.SysProcAttr{Setsid: true}
+	input, err := p.cmd.StdinPipe()
+	if err = errors.Join(err, w.Chmod(0o666)); err == nil { // every user can open /dev/stdout
+		err = p.cmd.Start()
+	}
+	if err != nil {
+		return errors.Join(err, r.Close())
+	}
+	go func() { // nothing waits for this goroutine, because stdin may block
+		if stdin != nil {
+			io.Copy(input, stdin) // a command need not read its input
+		}
+		input.Close()
+	}()
+	var copying sync.WaitGroup
+	copying.Go(func() { copySlowly(output, r) })
+	go func() {
+		defer close(p.exited)
+		defer r.Close()
+		p.cmd.Wait()                                   // ProcessState has the result
+		r.SetReadDeadline(time.Now().Add(time.Second)) // a process in the background may keep the pipe
+		copying.Wait()
+	}()
+	return nil
+}
+
+// copySlowly copies at most 1 MB a second, so that a program cannot keep redhen busy with output.
+func copySlowly(w io.Writer, r io.Reader) {
+	for buffer := make([]byte, 32<<10); ; {
+		n, err := r.Read(buffer)
+		if err != nil {
+			return
+		}
+		if w != nil {
+			w.Write(buffer[:n]) // a failing log must not stop the program
+		}
+		time.Sleep(max(time.Duration(n)*time.Microsecond, time.Millisecond))
+	}
+}
+
+// wait returns the exit code of the process.
+func (p *crunProcess) wait() int {
+	<-p.exited
+	if code := p.cmd.ProcessState.ExitCode(); code >= 0 {
+		return code
+	}
+	return killedCode
+}
+
+// kill kills the process with its process group. crun then exits by itself, unless it hangs.
+func (p *crunProcess) kill() {
+	if p.process.Signal(syscall.SIGSTOP) == nil { // the ID is still that of the process
+		unix.Kill(-p.process.Pid, unix.SIGKILL) // fails if the process leads no group
+		p.process.Kill()                        // fails if it does
+	}
+	time.AfterFunc(kernelTimeout, func() { p.cmd.Process.Kill() })
+}
+
+// BytesOutsideVolumes returns the size of the files that the program has written outside its volumes
+// and /tmp. They are lost when it stops. The result is an estimate, and costs a walk of those files.
+func (c *Container) BytesOutsideVolumes() int64 {
+	budget := 100_000
+	return treeSize(unix.AT_FDCWD, c.overlayDir()+"/upper", 64, &budget)
+}
+
+// treeSize returns the size of the files below a directory that a program may be changing. It
+// follows no link, and looks at no more than depth levels and budget entries.
+func treeSize(parent int, name string, depth int, budget *int) (size int64) {
+	fd, err := unix.Openat(parent, name, unix.O_DIRECTORY|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return 0
+	}
+	dir := os.NewFile(uintptr(fd), name)
+	defer dir.Close()
+	names, _ := dir.Readdirnames(max(*budget, 1)) // the names before an error count
+	*budget -= len(names)
+	for _, name := range names {
+		var st unix.Stat_t
+		if unix.Fstatat(fd, name, &st, unix.AT_SYMLINK_NOFOLLOW) == nil && st.Mode&unix.S_IFMT == unix.S_IFREG {
+			size += st.Size
+		} else if depth > 0 && *budget > 0 {
+			size += treeSize(fd, name, depth-1, budget)
+		}
+	}
+	return size
+}

@@ -1,0 +1,210 @@
+package container
+
+import (
+	"encoding/binary"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/google/nftables"
+	"github.com/google/nftables/expr"
+	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
+)
+
+const (
+	forwardingSetting = "/proc/sys/net/ipv4/ip_forward"
+	// guardTable exists while this package has switched forwarding on. It drops all forwarded packets
+	// that do not belong to a program.
+	guardTable = "redhen-forwarding"
+)
+
+// tablesMu serializes changes of the firewall, because all networks share the guard table.
+var tablesMu sync.Mutex
+
+// blockedPrefixes returns the destinations that the program must not reach: those that are not
+// public, the networks and routers to which the box is attached, and the house's public addresses.
+func (n *Network) blockedPrefixes() ([]netip.Prefix, error) {
+	blocked := nonPublicPrefixes()
+	add := func(ip net.IP, bits int) {
+		if a, ok := netip.AddrFromSlice(ip.To4()); ok && isPublic(a) {
+			blocked = append(blocked, netip.PrefixFrom(a, bits).Masked())
+		}
+	}
+	routes, err := netlink.RouteListFiltered(unix.AF_INET, &netlink.Route{}, netlink.RT_FILTER_TABLE) // all tables
+	for _, route := range routes {
+		if add(route.Gw, 32); route.Gw == nil && route.Dst != nil {
+			if bits, _ := route.Dst.Mask.Size(); bits >= 8 { // a shorter one is a route to the internet
+				add(route.Dst.IP, bits)
+			}
+		}
+	}
+	if n.cfg.HouseAddrs != nil {
+		for _, a := range n.cfg.HouseAddrs() {
+			add(a.AsSlice(), 32)
+		}
+	}
+	slices.SortFunc(blocked, netip.Prefix.Compare)
+	return slices.Compact(blocked), err
+}
+
+// rule is a sequence of matches and actions.
+type rule = []expr.Any
+
+// writeRules sets the firewall of one network, in one transaction.
+func writeRules(link string, addr netip.Addr, blocked []netip.Prefix) error {
+	const sourceOffset, destinationOffset, smtpPort = 12, 16, 25
+	from, to := matchInterface(expr.MetaKeyIIFNAME, link+"\x00"), matchInterface(expr.MetaKeyOIFNAME, link+"\x00")
+	isIPv4, isTCP := matchMeta(expr.MetaKeyNFPROTO, unix.NFPROTO_IPV4), matchMeta(expr.MetaKeyL4PROTO, unix.IPPROTO_TCP)
+	isUDP := matchMeta(expr.MetaKeyL4PROTO, unix.IPPROTO_UDP)
+	isOwn := slices.Concat(isIPv4, matchAddr(sourceOffset, netip.PrefixFrom(addr, 32)))
+	isKnown := matchState(expr.CtStateBitESTABLISHED | expr.CtStateBitRELATED)
+	accept, drop := verdict(expr.VerdictAccept), verdict(expr.VerdictDrop)
+	refuse := rule{&expr.Verdict{Kind: expr.VerdictGoto, Chain: "refuse"}}
+
+	t := newTransaction(link)
+	t.chain("refuse", nil, nil)
+	t.add(isTCP, rule{&expr.Reject{Type: unix.NFT_REJECT_TCP_RST}})
+	t.add(rule{&expr.Reject{Type: unix.NFT_REJECT_ICMPX_UNREACH, Code: unix.NFT_REJECT_ICMPX_ADMIN_PROHIBITED}})
+
+	t.chain("source", nftables.ChainHookPrerouting, nftables.ChainPriorityRaw)
+	t.add(from, isOwn, accept)
+	t.add(from, drop)
+
+	t.chain("input", nftables.ChainHookInput, nftables.ChainPriorityFilter)
+	t.add(from, refuse)
+
+	t.chain("outbound", nil, nil)
+	for _, p := range blocked {
+		t.add(isIPv4, matchAddr(destinationOffset, p), refuse)
+	}
+	t.add(isTCP, rule{&expr.Payload{DestRegister: 1, Base: expr.PayloadBaseTransportHeader, Offset: 2, Len: 2}, equals(0, smtpPort)}, refuse)
+	t.add(isKnown, accept)
+	t.add(matchState(expr.CtStateBitINVALID), drop)
+	// The connection tables of the box and of the home router are small.
+	t.add(rule{&expr.Limit{Type: expr.LimitTypePkts, Over: true, Rate: 20, Unit: expr.LimitTimeSecond, Burst: 500}}, drop)
+	t.add(isTCP, accept)
+	t.add(isUDP, accept)
+	t.add(refuse)
+
+	t.chain("forward", nftables.ChainHookForward, nftables.ChainPriorityFilter)
+	t.add(from, rule{&expr.Verdict{Kind: expr.VerdictGoto, Chain: "outbound"}})
+	t.add(to, isKnown, accept)
+	t.add(to, drop)
+
+	// The source ports lie above those that the box uses, so a program cannot take over their traffic.
+	t.chain("masquerade", nftables.ChainHookPostrouting, nftables.ChainPriorityNATSource)
+	t.add(isOwn, rule{
+		&expr.Immediate{Register: 1, Data: binary.BigEndian.AppendUint16(nil, 61000)},
+		&expr.Immediate{Register: 2, Data: binary.BigEndian.AppendUint16(nil, 65535)},
+		&expr.Masq{ToPorts: true, RegProtoMin: 1, RegProtoMax: 2},
+	})
+	tablesMu.Lock()
+	defer tablesMu.Unlock()
+	return t.commit()
+}
+
+// enableForwarding makes the kernel forward the packets of programs, and no others. It leaves a
+// machine alone that already forwards packets.
+func enableForwarding() error {
+	tablesMu.Lock()
+	defer tablesMu.Unlock()
+	if readText(forwardingSetting) == "1" {
+		return nil
+	}
+	t := newTransaction(guardTable)
+	t.chain("forward", nftables.ChainHookForward, nftables.ChainPriorityFilter)
+	t.add(matchInterface(expr.MetaKeyIIFNAME, linkPrefix), verdict(expr.VerdictAccept))
+	t.add(matchInterface(expr.MetaKeyOIFNAME, linkPrefix), verdict(expr.VerdictAccept))
+	t.add(verdict(expr.VerdictDrop))
+	if err := t.commit(); err != nil {
+		return err
+	}
+	return writeText(forwardingSetting, "1")
+}
+
+// removeRules removes the rules of a network. After the last network, it switches forwarding off.
+func removeRules(link string) error {
+	tablesMu.Lock()
+	defer tablesMu.Unlock()
+	var conn nftables.Conn
+	tables, err := conn.ListTablesOfFamily(nftables.TableFamilyINet)
+	if err != nil {
+		return fmt.Errorf("list firewall tables: %w", err)
+	}
+	isLast := !slices.ContainsFunc(tables, func(t *nftables.Table) bool { return t.Name != link && strings.HasPrefix(t.Name, linkPrefix) })
+	for _, t := range tables {
+		if t.Name == guardTable && isLast {
+			if err := writeText(forwardingSetting, "0"); err != nil {
+				return err
+			}
+		} else if t.Name != link {
+			continue
+		}
+		conn.DelTable(t)
+	}
+	return conn.Flush()
+}
+
+// transaction replaces the rules of one table.
+type transaction struct {
+	conn    nftables.Conn
+	table   *nftables.Table
+	current *nftables.Chain
+}
+
+func newTransaction(table string) *transaction {
+	t := &transaction{table: &nftables.Table{Name: table, Family: nftables.TableFamilyINet}}
+	t.conn.FlushTable(t.conn.AddTable(t.table))
+	return t
+}
+
+// chain begins a chain. Without a hook, only other chains lead to it.
+func (t *transaction) chain(name string, hook *nftables.ChainHook, priority *nftables.ChainPriority) {
+	t.current = &nftables.Chain{Table: t.table, Name: name, Hooknum: hook, Priority: priority}
+	if priority == nftables.ChainPriorityNATSource {
+		t.current.Type = nftables.ChainTypeNAT
+	} else if hook != nil {
+		t.current.Type = nftables.ChainTypeFilter
+	}
+	t.conn.AddChain(t.current)
+}
+
+func (t *transaction) add(parts ...rule) {
+	t.conn.AddRule(&nftables.Rule{Table: t.table, Chain: t.current, Exprs: slices.Concat(parts...)})
+}
+
+func (t *transaction) commit() error {
+	if err := t.conn.Flush(); err != nil {
+		return fmt.Errorf("write firewall table %s: %w", t.table.Name, err)
+	}
+	return nil
+}
+
+func verdict(kind expr.VerdictKind) rule { return rule{&expr.Verdict{Kind: kind}} }
+func equals(data ...byte) expr.Any       { return &expr.Cmp{Register: 1, Data: data} }
+
+func masked(mask []byte) expr.Any {
+	return &expr.Bitwise{SourceRegister: 1, DestRegister: 1, Len: 4, Mask: mask, Xor: make([]byte, 4)}
+}
+
+func matchMeta(key expr.MetaKey, value ...byte) rule {
+	return rule{&expr.Meta{Key: key, Register: 1}, equals(value...)}
+}
+
+func matchInterface(key expr.MetaKey, prefix string) rule { return matchMeta(key, []byte(prefix)...) }
+
+// matchAddr matches the address at an offset in the IPv4 header.
+func matchAddr(offset uint32, p netip.Prefix) rule {
+	load := &expr.Payload{DestRegister: 1, Base: expr.PayloadBaseNetworkHeader, Offset: offset, Len: 4}
+	return rule{load, masked(net.CIDRMask(p.Bits(), 32)), equals(p.Addr().AsSlice()...)}
+}
+
+// matchState matches a packet whose connection is in one of the states.
+func matchState(states uint32) rule {
+	isNonzero := &expr.Cmp{Op: expr.CmpOpNeq, Register: 1, Data: make([]byte, 4)}
+	return rule{&expr.Ct{Key: expr.CtKeySTATE, Register: 1}, masked(binary.NativeEndian.AppendUint32(nil, states)), isNonzero}
+}
