@@ -24,6 +24,10 @@ func (a *Appliance) servicesFeature() feature {
 		operations: ops.Services{Circle: a.circle, Console: a.serviceConsole(), Move: a.serviceHost.Move, Audit: a.auditLog}.Operations(),
 		services:   []service{{name: "OpenID Connect key", run: a.oidcProvider.Run}},
 	}
+	f.services = append(f.services, service{name: "client secrets", run: func(ctx context.Context) error {
+		isLeader := func(ctx context.Context) bool { return a.gateway.CircleLeader(ctx) == a.boxIdentity.ID }
+		return a.Services().RenewClientSecrets(ctx, isLeader, a.log)
+	}})
 	if !a.boxIdentity.IsKeyless {
 		pages := &servicesui.Pages{Services: a.serviceConsole()}
 		f.pages = []page.Routes{pages.Routes(), siteloginui.AuthorizeRoutes(a.oidcProvider)}

@@ -245,8 +245,24 @@ func (o *sampleOwner) createContent(k *datakind.Kind, s *kindSample) bool {
 	case datakind.Services:
 		w, err := o.box.Services().Create(ctx, o.id, o.serviceName(), service.Change{})
 		o.putObject(o.share(w.ID, err), o.body())
+	case datakind.Programs:
+		o.installProgram(s)
 	}
 	return s.state != nil
+}
+
+// installProgram creates a hosted service with data.
+func (o *sampleOwner) installProgram(s *kindSample) {
+	h := createHostedRecords(o.t, o.box, o.id, o.login+"-forum", circlestate.Variable{Name: "TRACE", Value: s.trace})
+	o.noteWrite(nil, h.put(h.store(o.box), "sample", o.body()))
+	s.ref = circlestate.CredentialRef{Kind: circlestate.CredProgram, ID: append(binary.BigEndian.AppendUint64(nil, uint64(o.share(h.id, nil))), o.box.ID()...)}
+	s.state = func(b *appliancetest.Box) string {
+		data := digestOf(h.store(b).Open(o.t.Context(), "sample"))
+		if data != "" && spaceRecord(o.t, b, h.id).Program().IsStopped {
+			return string(datakind.Stopped)
+		}
+		return stateIf(h.hasValidClientSecret(b), data)
+	}
 }
 
 // shareMember returns the user with whom a folder and the library are shared: the first member, or
@@ -356,6 +372,10 @@ func (o *sampleOwner) createCredential(k *datakind.Kind, s *kindSample) bool {
 		o.createLink(o.account(o.box).PersonalSpace, "/photo.jpg")
 	case datakind.AlbumLinks:
 		o.createLink(o.samples[datakind.Albums].space, "/")
+	case datakind.ProgramSecrets:
+		h := hostedRecords{o.t, o.login + "-forum", o.id, o.samples[datakind.Programs].space}
+		err = h.edit(o.box, func(p *circlestate.Program) { p.Env = append(p.Env, secretVariable("KEY", s.trace)) })
+		s.state = h.environment
 	case datakind.ClientSecrets:
 		s.trace, err = o.box.Services().ResetClientSecret(ctx, o.id, o.serviceName())
 		s.state = func(b *appliancetest.Box) string {

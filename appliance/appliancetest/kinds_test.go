@@ -46,7 +46,7 @@ func (o *sampleOwner) want(b *appliancetest.Box, k *datakind.Kind, e datakind.Ef
 		now := s.state(b)
 		if map[datakind.Effect]bool{
 			datakind.Kept: now == s.before, datakind.Ended: now == "", datakind.Replaced: now != "" && now != s.before, datakind.HomeOnly: now == string(e),
-			datakind.ReadOnly: now == string(e),
+			datakind.ReadOnly: now == string(e), datakind.Stopped: now == string(e),
 		}[e] {
 			return
 		}
@@ -90,7 +90,8 @@ func TestKinds_Theft(t *testing.T) {
 			elsewhere.want(mill, k, effects[1])
 		}
 		mill.LoggedInBrowser("sam").Get("/").WantText("@theft.own.8|titles=“sam-wiki”")
-		mill.LoggedInBrowser("anna").Get("/circle/review").WantText("@review.item.11", "@review.revoke.11")
+		mill.LoggedInBrowser("anna").Get("/circle/review").WantText("@review.item.11", "@review.revoke.11",
+			"@review.item.12|title=kim-forum|box=elm", "@review.item.12|title=sam-forum|box=elm", "@review.program.hint|box=elm", "@review.revoke.12")
 		mill.LoggedInBrowser("kim").Get("/circle/log").WantText("@diary.client-secret-revoked|service=sam-wiki", "@diary.metrics-password-revoked")
 		others := slices.DeleteFunc(datakind.All(), func(k *datakind.Kind) bool { return k == datakind.Accounts })
 		for _, k := range slices.Backward(slices.Insert(others, 0, datakind.Accounts)) { // the account comes last, because the rest ends with it
@@ -98,9 +99,10 @@ func TestKinds_Theft(t *testing.T) {
 				there.want(mill, k, datakind.Kept)
 				revoke := []circlestate.ReviewCredential{{Ref: there.samples[k].ref, ShouldRevoke: true}}
 				must(t, mill.Circle().ReviewExposedCredentials(t.Context(), "anna", appliancetest.PasswordFor("anna"), revoke))
-				there.want(mill, k, datakind.Ended)
+				there.want(mill, k, map[bool]datakind.Effect{false: datakind.Ended, true: datakind.Stopped}[k == datakind.Programs])
 			}
 		}
+		mill.LoggedInBrowser("kim").Get("/circle/log").WantText("@credential.12|service=sam-forum")
 	})
 }
 
@@ -147,6 +149,8 @@ func TestKinds_Split(t *testing.T) {
 		for _, k := range datakind.All() {
 			old, left := k.Split, k.Split
 			switch {
+			case k.Split == datakind.Stopped:
+				old = datakind.Kept
 			case k.Split == datakind.IssuerOnly:
 				old, left = datakind.Ended, datakind.Kept
 			case k.Split == datakind.OldCircleOnly && k.Theft == datakind.Replaced: // the old circle replaces what the other side knows
@@ -164,9 +168,9 @@ func TestKinds_Split(t *testing.T) {
 		v.WaitForReplication(2, 3*time.Minute)
 		sam.settle(stays)
 		for _, k := range datakind.All() {
-			if k.Split == datakind.Kept {
-				sam.want(stays, k, k.Split)
-				sam.want(leaves, k, k.Split)
+			if k.Split == datakind.Kept || k.Split == datakind.Stopped {
+				sam.want(stays, k, datakind.Kept)
+				sam.want(leaves, k, datakind.Kept)
 			}
 		}
 	})
@@ -202,7 +206,7 @@ func TestKinds_Removal(t *testing.T) {
 		alone.settle(box)
 
 		// Keepers are asked about every space that nobody inherits.
-		anna.Get("/").WantText("@bucket.orphan.head|n=2", "@sites.left.head|n=2")
+		anna.Get("/").WantText("@bucket.orphan.head|n=2", "@sites.left.head.one", "@sites.left.services.head|n=2")
 		robin.Get("/buckets").WantNo("@bucket.orphan")
 		robin.PostForm("/buckets-left", "what", "give", "bucket", "sam-bucket", "heir", string(viewer.Account))
 		asked := anna.Get("/buckets").WantText("@bucket.orphan|name=sam-bucket").Body + anna.Get("/sites/left").Body

@@ -40,6 +40,9 @@ func (c *Circle) ExposedCredentials() (list []ExposedCredential) {
 				s, _ := v.ServiceByClientSecret(o.Ref)
 				e.Title = s.Name
 			}
+			if s, ok := v.ServiceOfProgram(o.Ref); ok && o.Ref.Kind == circlestate.CredProgram {
+				e.Title = s.Name
+			}
 			if _, member, ok := v.ShareOfCredential(o.Ref); ok {
 				a, _ := v.Account(member)
 				e.Title = cmp.Or(a.FullName, a.LoginName)

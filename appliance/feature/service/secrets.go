@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"io/fs"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -41,6 +42,7 @@ type Vault interface {
 	Names(parent string) ([]string, error)
 	Stat(name string) (at time.Time, size int64, err error)
 	WaitUntilSecretShared(ctx context.Context)
+	CircleChanged() <-chan struct{}
 }
 
 // programSecrets is the vault entry that [circlestate.Program.SecretsID] names.
@@ -191,25 +193,50 @@ func (r Registry) deleteSecrets(ctx context.Context, names []string) {
 	}
 }
 
-// RenewClientSecrets gives a new client secret to each hosted service whose secret a theft or a
-// merge has invalidated. The program then restarts, because its environment has changed.
-func (r Registry) RenewClientSecrets(ctx context.Context) error {
-	var spaces []circlestate.Space
-	err := r.sites.CircleState.ViewCircleState(func(v circlestate.View) error {
-		spaces = v.Spaces()
+// RenewClientSecrets runs until ctx is done. At the circle's leader, it gives a new client secret to
+// each hosted service whose secret a theft or a merge has ended. The program then restarts, because
+// its environment has changed.
+func (r Registry) RenewClientSecrets(ctx context.Context, isLeader func(context.Context) bool, log *slog.Logger) error {
+	for {
+		changed, retry := r.vault.CircleChanged(), (<-chan time.Time)(nil)
+		for _, sp := range r.withEndedClientSecret() {
+			changed, retry = nil, time.After(5*time.Second) // a failed attempt may itself change the circle state
+			if !isLeader(ctx) {
+				break
+			}
+			if err := r.renewClientSecret(ctx, sp); err != nil && ctx.Err() == nil {
+				log.Warn("cannot renew the client secret of a hosted service yet", "service", sp.Name, "err", err)
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-changed:
+		case <-retry:
+		}
+	}
+}
+
+func (r Registry) withEndedClientSecret() (spaces []circlestate.Space) {
+	_ = r.sites.CircleState.ViewCircleState(func(v circlestate.View) error { // without a circle there are no services
+		if len(v.SealedValueNames("value/"+secretsPrefix)) > 0 { // most circles need not decode their spaces
+			spaces = v.Spaces()
+		}
 		return nil
 	})
-	for _, sp := range spaces {
-		if secrets, err := r.readSecrets(sp.ID, sp.Program()); err != nil || matchesHash(secrets.ClientSecret, sp.Site.Service.ClientSecretHash) {
-			continue
-		}
-		c, obsolete, renewErr := r.prepareHostedUpdate(ctx, sp, func(*circlestate.Service, *programSecrets) error { return nil })
-		if renewErr == nil {
-			renewErr = r.sites.CommitCommand(ctx, *c)
-		}
-		if err = errors.Join(err, renewErr); renewErr == nil {
-			r.deleteSecrets(ctx, obsolete)
-		}
+	return slices.DeleteFunc(spaces, func(sp circlestate.Space) bool {
+		secrets, err := r.readSecrets(sp.ID, sp.Program())
+		return err != nil || matchesHash(secrets.ClientSecret, sp.Site.Service.ClientSecretHash)
+	})
+}
+
+func (r Registry) renewClientSecret(ctx context.Context, sp circlestate.Space) error {
+	c, obsolete, err := r.prepareHostedUpdate(ctx, sp, func(*circlestate.Service, *programSecrets) error { return nil })
+	if err != nil {
+		return err
+	}
+	if err = r.sites.CommitCommand(ctx, *c); err == nil {
+		r.deleteSecrets(ctx, obsolete)
 	}
 	return err
 }

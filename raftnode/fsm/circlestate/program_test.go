@@ -3,6 +3,7 @@ package circlestate
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -135,6 +136,20 @@ func TestSplit_StopsProgramOnSideThatLeaves(t *testing.T) {
 	}
 	if stayed.admit(left); stayed.space(serviceID).Program().IsStopped {
 		t.Error("the reunion stopped the program")
+	}
+}
+
+func TestSplit_KeepsProgramOfUserWhoLeaves(t *testing.T) {
+	base, leaver := newFullCircle(t, 4), accountIDOf("c")
+	base.setProgram(1)
+	base.do(Command{SetOwner: &SetOwner{Space: serviceID, NewOwnerID: leaver}}, Command{SetMember: &SetMember{Space: serviceID, Account: accountIDOf("a")}})
+	s, _ := base.split(t)
+	s.do(Command{ChooseSplitSide: &ChooseSplitSide{SideChoice{Account: leaver, SplitRosterRev: s.view().CircleSplits()[0].RosterRev, ChosenSide: StayOnOtherSide, ChosenAt: 1}}})
+	for choice, ok := s.view().SideChoice(leaver); ok; choice, ok = s.view().SideChoice(leaver) {
+		s.do(Command{AdvanceLeaveTimer: &AdvanceLeaveTimer{leaver, choice.Version, MaxLeaveTimerStepMillis}})
+	}
+	if !slices.ContainsFunc(s.view().OrphanedSpaces(), Space.IsService) || s.describeProgram() != "1, secret 1, goes back" {
+		t.Errorf("the service is %+v", s.space(serviceID))
 	}
 }
 

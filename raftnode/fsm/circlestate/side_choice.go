@@ -134,13 +134,13 @@ func (w *AdvanceLeaveTimer) apply(t *txn) ResultCode {
 
 // dropSpacesOf permanently deletes the spaces of a user who chose the other side of the circle
 // split splitRev, except for those that a member inherits. A space that the other side never
-// received is only soft-deleted.
+// received is only soft-deleted. A hosted service stays, because it holds the data of its users.
 func (t *txn) dropSpacesOf(a Account, splitRev uint64) {
 	var p CircleSplit
 	t.get(numberKey(tableCircleSplits, splitRev), &p)
 	for _, s := range t.SpacesOf(a.ID) {
 		switch _, hasHeir := s.NextOwner(); {
-		case s.OwnerID != a.ID || hasHeir:
+		case s.OwnerID != a.ID || hasHeir || s.Program() != nil:
 		case s.ID == a.PersonalSpace || s.CreatedAt < p.SplitAt && !slices.Contains(p.SpacesOnlyOnThisSide, s.ID):
 			t.purgeSpace(s)
 		case s.DeletedAt == 0:

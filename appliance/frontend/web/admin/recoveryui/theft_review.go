@@ -41,6 +41,11 @@ func (p *Pages) reviewItems(q *page.Request) (items []credentialReviewItem) {
 		if e.Ref.Kind == circlestate.CredClientSecret {
 			it.TimeText = "" // the circle has no record of when it was created
 		}
+		if e.Ref.Kind == circlestate.CredProgram && e.CreatedAt == 0 {
+			it.TimeText = "" // the stolen box knows the program's secrets, but has not changed it
+		} else if e.Ref.Kind == circlestate.CredProgram {
+			it.TimeText = q.Translate("review.program.hint", "box", e.StolenBox.Name, "when", it.TimeText)
+		}
 		if e.Ref.Kind == circlestate.CredLink {
 			it.FieldName, it.TimeText = "r"+kind+"-"+string(e.Ref.Account), q.Translate("review.links.hint", "name", name, "when", it.TimeText)
 		}

@@ -89,21 +89,26 @@ func (s *siteRequest) disabledNotice() string {
 	return s.Translate("sites.off", "places", s.Translator.JoinList(places))
 }
 
-// orphanCards asks a keeper about the sites that have no editor left.
-func (p *Pages) orphanCards(q *page.Request, _ status.Report) []page.ActionCard {
+// orphanCards asks a keeper about the sites that have no editor left, and the services that have no
+// manager.
+func (p *Pages) orphanCards(q *page.Request, _ status.Report) (cards []page.ActionCard) {
 	list, _ := p.Sites.WithServices().OrphanedSpaces() // after an error, the next page load asks again
-	if len(list) == 0 {
-		return nil
+	sites := slices.DeleteFunc(slices.Clone(list), circlestate.Space.IsService)
+	if n := len(sites); n > 0 {
+		cards = append(cards, page.ActionCard{Key: "sites-left", Heading: q.Translate("sites.left.head", "n", n), Text: q.Translate("sites.left.text"), ButtonPath: OrphansPath, ButtonLabel: q.Translate("deed.answer")})
 	}
-	return []page.ActionCard{{Key: "sites-left", Heading: q.Translate("sites.left.head", "n", len(list)), Text: q.Translate("sites.left.text"), ButtonPath: OrphansPath, ButtonLabel: q.Translate("deed.answer")}}
+	if n := len(list) - len(sites); n > 0 {
+		cards = append(cards, page.ActionCard{Key: "services-left", Heading: q.Translate("sites.left.services.head", "n", n), Text: q.Translate("sites.left.services.text"), ButtonPath: OrphansPath, ButtonLabel: q.Translate("deed.answer")})
+	}
+	return cards
 }
 
 // orphanedSitesPageData is the template data for the page that asks who takes over the sites that have no
 // editor left.
 type orphanedSitesPageData struct {
-	Sites       []keeperSiteEntry
-	Users       []userEntry
-	CurrentUser ident.AccountID
+	Sites, Services []keeperSiteEntry
+	Users           []userEntry
+	CurrentUser     ident.AccountID
 }
 
 func (q *request) handleOrphansPage() error {
@@ -117,12 +122,22 @@ func (q *request) handleOrphansPage() error {
 	}
 	b := orphanedSitesPageData{CurrentUser: q.UserSession.Account}
 	for _, sp := range list {
-		b.Sites = append(b.Sites, keeperSiteEntry{Name: sp.Name, Title: sp.Title, Description: q.Translate("orphan.whose", "name", users.DisplayNames[sp.OwnerID]) + " " + q.Translate(audienceInfos()[sp.Site.SiteAudience].statusKey)})
+		e := keeperSiteEntry{Name: sp.Name, Title: sp.Title, Description: q.Translate("orphan.whose", "name", users.DisplayNames[sp.OwnerID])}
+		if sp.IsService() {
+			b.Services = append(b.Services, e)
+			continue
+		}
+		e.Description += " " + q.Translate(audienceInfos()[sp.Site.SiteAudience].statusKey)
+		b.Sites = append(b.Sites, e)
 	}
 	for _, id := range users.ActiveIDs {
 		b.Users = append(b.Users, userEntry{ID: id, Name: users.DisplayNames[id]})
 	}
-	return q.Render("sites-left", page.Page{Title: q.Translate("sites.left"), ActiveTab: "more", Body: b, ExtraStylesheet: stylesheetName})
+	title := q.Translate("sites.left")
+	if len(b.Sites) == 0 && len(b.Services) > 0 {
+		title = q.Translate("sites.left.services")
+	}
+	return q.Render("sites-left", page.Page{Title: title, ActiveTab: "more", Body: b, ExtraStylesheet: stylesheetName})
 }
 
 // handleResolveOrphan transfers a site that has no editor left to a user, or deletes it. A site
@@ -155,8 +170,11 @@ func (q *request) handleResolveOrphan(f *page.Form) error {
 func (p *Pages) AccountClosureNotice(r *page.Request, user ident.AccountID) string {
 	q := &request{p, r}
 	all, _ := p.Sites.WithServices().List() // if sites cannot be read, closing the account would fail too
-	var shared, soleEditor []string
+	var shared, soleEditor, hosted []string
 	for _, s := range all {
+		if s.DeletedAt.IsZero() && s.HasEditor(user) && s.IsService && s.ServiceSettings().Program != nil {
+			hosted = append(hosted, q.visibleTitle(s))
+		}
 		switch {
 		case !s.DeletedAt.IsZero() || !s.HasEditor(user):
 		case len(s.EditorIDs) > 1:
@@ -169,6 +187,9 @@ func (p *Pages) AccountClosureNotice(r *page.Request, user ident.AccountID) stri
 		return ""
 	}
 	text := q.Translate("sites.after")
+	if len(hosted) > 0 {
+		text += " " + q.Translate("sites.after.hosted", "titles", q.Translator.FormatFileNames(hosted, 0))
+	}
 	if len(shared) > 0 {
 		text += " " + q.Translate("sites.after.shared", "titles", q.Translator.FormatFileNames(shared, 0))
 	}
