@@ -140,8 +140,9 @@ func TestSplit_StopsProgramOnSideThatLeaves(t *testing.T) {
 }
 
 func TestSplit_KeepsProgramOfUserWhoLeaves(t *testing.T) {
-	base, leaver := newFullCircle(t, 4), accountIDOf("c")
+	base, leaver := newFullCircle(t, 4), newTestMember(t, 77).account
 	base.setProgram(1)
+	base.do(Command{PutAccount: &PutAccount{Account: Account{ID: leaver, LoginName: "leaver"}}})
 	base.do(Command{SetOwner: &SetOwner{Space: serviceID, NewOwnerID: leaver}}, Command{SetMember: &SetMember{Space: serviceID, Account: accountIDOf("a")}})
 	s, _ := base.split(t)
 	s.do(Command{ChooseSplitSide: &ChooseSplitSide{SideChoice{Account: leaver, SplitRosterRev: s.view().CircleSplits()[0].RosterRev, ChosenSide: StayOnOtherSide, ChosenAt: 1}}})
