@@ -329,6 +329,7 @@ func (a *Appliance) openCircleServices() (err error) {
 		PublicName:            a.gateway.PublicNameStatus,
 		UnlockRequests:        a.unlockRequests,
 		UnprotectedBoxes:      a.unprotectedBoxes,
+		DownServices:          func(ctx context.Context) []string { return a.serviceConsole().DownServices(ctx) },
 		WasLocked:             func(box ident.BoxID) bool { return a.diskLock.BoxStatus(box).IsProtected() },
 		RelaysNearLimit:       a.gateway.RelaysNearLimit,
 		NodeActivity:          a.raftNode.NextActivity,

@@ -43,6 +43,10 @@ func (a *Appliance) newServiceHost() *servicehost.Host {
 		S3ForRun: a.s3Handler.ForRun, Serve: a.serveListener, PublicOrigin: a.serviceOrigin, Issuer: a.oidcIssuer,
 		Bucket:   a.leaseBucket,
 		Throttle: a.gateway.ThrottleVisitor,
+		UsesHeartbeats: func() bool {
+			space, err := a.diskSpace()
+			return a.raftNode.CircleFormatLevel() >= lease.HeartbeatMinFormatLevel && (err != nil || !space.IsFull())
+		},
 		CheckPublicName: func() error {
 			_, _, err := a.gateway.DomainManager.Settings()
 			return err

@@ -20,7 +20,7 @@ import (
 
 const (
 	// controlEndpoint lists the runners of a service at another box for GET /ID. For POST /ID, it
-	// also asks the running one to hand over.
+	// also asks the running one to hand over. PUT /ID is a heartbeat of the lease.
 	controlEndpoint      = "service-control"
 	controlTimeout       = 3 * time.Second
 	maxControlReplyBytes = 128 << 10
@@ -117,8 +117,11 @@ func (h *Host) serveControl(w http.ResponseWriter, r *http.Request) {
 
 func (h *Host) controlLocal(method string, id ident.ShardID) (list []lease.RunnerStatus) {
 	for _, runner := range h.localRunners(id) {
-		if method == http.MethodPost {
+		switch method {
+		case http.MethodPost:
 			runner.agent.RequestHandOver()
+		case http.MethodPut:
+			runner.agent.ReceiveHeartbeat()
 		}
 		list = append(list, runner.agent.Status())
 	}

@@ -40,6 +40,8 @@ const (
 	MaxForwardedRequests = 64
 
 	maxHeaderBytes = 64 << 10
+	// responseTimeout is how long a program may take to begin a response to a complete request.
+	responseTimeout = 2 * time.Minute
 )
 
 var (
@@ -54,6 +56,8 @@ type Config struct {
 	Registry service.Registry
 	Sites    site.Sites // must include services
 	Bucket   func(ident.ShardID) lease.Bucket
+	// UsesHeartbeats implements [lease.Heartbeats.IsEnabled].
+	UsesHeartbeats func() bool
 	// S3ForRun returns the S3 handler that accepts the key of one run and fences its writes.
 	S3ForRun func(s3.Run) http.Handler
 	// Serve serves HTTP on l until ctx is done, with the box's timeouts and memory budget.
@@ -129,8 +133,7 @@ func (h *Host) admit(c tunnel.Credentials) (*connectedRunner, error) {
 	if !h.runnerSlots.TryAcquire(1) {
 		return nil, errTooManyRunners
 	}
-	agent := &lease.Agent{Bucket: h.cfg.Bucket(s.ID), Box: h.box, RunnerID: token.ID, Owner: token.Owner}
-	agent.Runners = func(ctx context.Context) []lease.RunnerStatus { return h.Runners(ctx, s.ID) }
+	agent := h.newAgent(s.ID, token.ID, token.Owner)
 	return &connectedRunner{credentials: c, service: s.ID, agent: agent}, nil
 }
 
@@ -154,7 +157,7 @@ func (h *Host) serveTunnel(ctx context.Context, runner *connectedRunner, conn *t
 	defer conn.Close()
 	runner.program = &http.Transport{
 		DialContext:        func(ctx context.Context, _, _ string) (net.Conn, error) { return conn.Open(ctx) },
-		DisableCompression: true, MaxResponseHeaderBytes: maxHeaderBytes, MaxIdleConnsPerHost: 8,
+		DisableCompression: true, MaxResponseHeaderBytes: maxHeaderBytes, MaxIdleConnsPerHost: 8, ResponseHeaderTimeout: responseTimeout,
 		IdleConnTimeout: time.Second, // shorter than that of common servers, so that a POST meets no closing connection
 	}
 	defer h.register(runner)()

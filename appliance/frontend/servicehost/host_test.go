@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -24,11 +25,14 @@ import (
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/frontend/servicehost"
 	"redhen/appliance/frontend/sitehost/access"
+	"redhen/appliance/health/status"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/sleep"
 	"redhen/provision/testtier"
 	"redhen/provision/testtier/testkit"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -119,6 +123,8 @@ func testProgram(name string) http.HandlerFunc {
 			defer conn.Close()
 			io.WriteString(conn, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: "+r.Header.Get("Upgrade")+"\r\n\r\n")
 			io.Copy(conn, conn)
+		case "/hang":
+			<-r.Context().Done()
 		case "/old":
 			http.Redirect(w, r, "/page", http.StatusFound)
 		case "/page":
@@ -166,6 +172,9 @@ func TestHost_ProxiesVisitorsOfTwoHouses(t *testing.T) {
 			e.checkOwnHostName(box)
 		}
 		e.checkLinksAreRebased(e.oak.NewBrowser())
+		if got := e.mill.NewBrowser().Get("/~notes/hang"); got.StatusCode != http.StatusServiceUnavailable {
+			t.Errorf("a visitor of a hung program gets status %d", got.StatusCode)
+		}
 		for _, isCut := range []bool{true, false} {
 			e.oakMachine.SetUnplugged(isCut)
 			time.Sleep(time.Minute)
@@ -262,6 +271,18 @@ func TestHost_MovesServiceBetweenThreeHouses(t *testing.T) {
 		time.Sleep(time.Second)
 		e.expectRunner(hill, "oak")
 
+		e.WaitSettled()
+		time.Sleep(lease.Duration)
+		version := func() catalog.WriteID {
+			o, err := hill.RaftNode().Space(e.service).GetObject(t.Context(), catalog.LeaseName, raftnode.Linearizable)
+			e.must(err)
+			return o.Version
+		}
+		before := version()
+		if time.Sleep(2 * lease.TakeoverDelay); version() != before {
+			t.Error("the lease of an idle service was written")
+		}
+
 		e.oakMachine.SetUnplugged(true)
 		time.Sleep(10 * time.Second)
 		e.expectRunner(e.oak, "")
@@ -290,6 +311,15 @@ func TestHost_AuthenticatesRunners(t *testing.T) {
 	})
 }
 
+func (e *testEnv) expectDownFault(want bool) {
+	e.T.Helper()
+	report, err := e.mill.StatusMonitor().FreshReport(e.T.Context())
+	e.must(err)
+	if slices.ContainsFunc(report.Faults, func(f status.Fault) bool { return f.Code == status.CodeServiceDown }) != want {
+		e.T.Errorf("faults = %v, want service-down: %v", report.Faults, want)
+	}
+}
+
 func TestHost_WaitsForPublicNameAndReportsClosedPort(t *testing.T) {
 	withService(t, 2, func(t *testing.T, e *testEnv) {
 		browser, vault := e.mill.LoggedInBrowser("ada"), e.oak.Gateway().Vault
@@ -305,8 +335,10 @@ func TestHost_WaitsForPublicNameAndReportsClosedPort(t *testing.T) {
 		expectStatus("On standby at Oak Street")
 		e.must(vault.Delete(t.Context(), "domain/settings"))
 		expectStatus("Running at Oak Street and accepting connections")
+		e.expectDownFault(false)
 		e.isPortClosed.Store(true)
 		expectStatus("Started at Oak Street, but not accepting connections")
+		e.expectDownFault(true)
 		e.oakMachine.SetUnplugged(true)
 		time.Sleep(time.Minute)
 		expectStatus("Connection lost while it was running at Oak Street")

@@ -128,6 +128,8 @@ type Config struct {
 	WasLocked      func(ident.BoxID) bool
 	// UnprotectedBoxes provides [rules.Facts.UnprotectedBoxes]. It may be nil.
 	UnprotectedBoxes func() []string
+	// DownServices provides [rules.Facts.DownServices]. It may be nil.
+	DownServices func(context.Context) []string
 
 	Now    func() time.Time // defaults to time.Now; its location is the time zone of reports
 	Logger *slog.Logger     // nil disables logging

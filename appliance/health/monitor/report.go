@@ -68,7 +68,10 @@ func (m *Monitor) withCurrentFacts(ctx context.Context, maxAge time.Duration, us
 	defer c.lock.Release(1)
 	if request > c.lastRequest && !m.isReportCacheCurrent(ctx, maxAge) {
 		lastRequest, fingerprint := c.requestCount.Load(), m.circleFingerprint()
+		down := make(chan []string, 1)
+		go func() { down <- m.downServices(ctx) }() // in parallel, because both wait for other boxes
 		f, err := m.collectFacts(ctx, 0)
+		f.DownServices = <-down
 		if err != nil {
 			return err
 		}
@@ -76,6 +79,13 @@ func (m *Monitor) withCurrentFacts(ctx context.Context, maxAge time.Duration, us
 	}
 	use(c)
 	return nil
+}
+
+func (m *Monitor) downServices(ctx context.Context) []string {
+	if m.cfg.DownServices == nil {
+		return nil
+	}
+	return m.cfg.DownServices(ctx)
 }
 
 // isReportCacheCurrent reports whether the cached facts are recent and nothing has changed on this

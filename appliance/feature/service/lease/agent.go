@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"redhen/provision/ident"
@@ -38,9 +40,13 @@ type Agent struct {
 	// Runners returns the runners of the service at all boxes that answer in time. If it is nil,
 	// a runner whose program keeps failing always releases the lease.
 	Runners func(context.Context) []RunnerStatus
+	// Heartbeats may be nil. Every renewal is then a write.
+	Heartbeats Heartbeats
 
-	seen       observation
-	yieldUntil time.Time
+	seen          observation
+	yieldUntil    time.Time
+	lastWrite     time.Time
+	lastHeartbeat atomic.Pointer[time.Time]
 
 	mu             sync.Mutex // guards the fields below
 	lastRequest    Request
@@ -112,13 +118,20 @@ func (a *Agent) acquire(ctx context.Context, etag string) (bool, error) {
 	case isFree:
 		return a.putIf(ctx, catalog.ObjectCondition{Absent: true}, etag)
 	case err != nil:
-		a.seen = observation{} // without a majority, the holder could not have written a renewal
+		a.seen = observation{} // without a majority, the holder could not have renewed the lease
 		return false, err
 	case current.ETag == etag: // an earlier request succeeded, but its reply was lost
 		return a.renew(ctx, etag)
 	}
 	a.yieldUntil = time.Time{}
-	if age := a.seen.record(current.Version, time.Now()); age < TakeoverDelay || current.IsMergeLease() && age < mergeTakeoverDelay {
+	if a.needsSubscription(current) {
+		return false, a.subscribe(ctx, current)
+	}
+	age := a.seen.record(current.Version, time.Now())
+	if last := a.lastHeartbeat.Load(); last != nil {
+		age = min(age, time.Since(*last))
+	}
+	if age < TakeoverDelay || current.IsMergeLease() && age < mergeTakeoverDelay {
 		return false, nil
 	}
 	return a.putIf(ctx, catalog.ObjectCondition{Version: current.Version}, etag)
@@ -133,23 +146,16 @@ func (o *observation) record(version catalog.WriteID, now time.Time) time.Durati
 	return now.Sub(o.first)
 }
 
-// renew rewrites the lease. If the box is cut off but no majority can form without it, as with two
-// houses, no other runner can take the lease, and reading it is enough.
-func (a *Agent) renew(ctx context.Context, etag string) (bool, error) {
-	held, err := a.putIf(ctx, catalog.ObjectCondition{ETag: etag}, etag)
-	if !errors.Is(err, raftnode.ErrPartitioned) || !a.Bucket.Indispensable() {
-		return held, err
-	}
-	current, err := a.Bucket.GetObject(ctx, catalog.LeaseName, raftnode.LocalRead)
-	if errors.Is(err, catalog.ErrNotFound) {
-		return false, nil
-	}
-	return current.ETag == etag, err
-}
-
-func (a *Agent) putIf(ctx context.Context, c catalog.ObjectCondition, etag string) (bool, error) {
+func (a *Agent) putIf(ctx context.Context, c catalog.ObjectCondition, etag string, standbys ...string) (bool, error) {
 	object := catalog.Object{Name: catalog.LeaseName, ETag: etag, Metadata: map[string][]byte{boxMetadataKey: []byte(a.Box)}}
-	return a.writeIf(ctx, c, raftnode.ObjectWrite{Put: &object})
+	if a.usesHeartbeats() {
+		object.Metadata[standbysMetadataKey] = []byte(" " + strings.Join(standbys, " ")) // never empty
+	}
+	held, err := a.writeIf(ctx, c, raftnode.ObjectWrite{Put: &object})
+	if a.lastWrite = (time.Time{}); held { // after a failure, the next renewal must write too
+		a.lastWrite = time.Now()
+	}
+	return held, err
 }
 
 // writeIf commits w if the lease meets the condition, and reports whether it did.
@@ -166,10 +172,13 @@ func (a *Agent) writeIf(ctx context.Context, c catalog.ObjectCondition, w raftno
 // MayServe reports whether visitors may reach the runner's program. That ends as soon as the box is
 // cut off from a majority that could start another run, because their changes would be lost.
 func (a *Agent) MayServe() bool {
+	return a.isHeld() && (!a.Bucket.Partitioned() || a.Bucket.Indispensable())
+}
+
+func (a *Agent) isHeld() bool {
 	a.mu.Lock()
-	isHeld := time.Now().Before(a.heldUntil)
-	a.mu.Unlock()
-	return isHeld && (!a.Bucket.Partitioned() || a.Bucket.Indispensable())
+	defer a.mu.Unlock()
+	return time.Now().Before(a.heldUntil)
 }
 
 // RequestHandOver makes the next renewal ask the runner to stop. It has no effect on a standby.

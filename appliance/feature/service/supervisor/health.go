@@ -17,6 +17,8 @@ const (
 	probeInterval = 10 * time.Second
 	// hangTimeout is how long a program may leave a probe and all its visitors without an answer.
 	hangTimeout = time.Minute
+	// silenceTimeout is how long it may do so before it no longer counts as listening.
+	silenceTimeout = 30 * time.Second
 	// startTimeout replaces hangTimeout until a restarted program answers. Before its first answer
 	// in a run, a program has unlimited time.
 	startTimeout = 5 * time.Minute
@@ -45,6 +47,8 @@ type monitor struct {
 	hasAnswered atomic.Bool  // a response has begun with an HTTP status line
 	reads       atomic.Int64 // counts the reads that returned data, for probes and visitors
 
+	isSilent      atomic.Bool // for silenceTimeout
+	onFirstAnswer func()
 	answersProbes bool
 }
 
@@ -57,8 +61,12 @@ func (s *Supervisor) DialProgram(ctx context.Context) (net.Conn, error) {
 	return nil, errNotStarted
 }
 
-// isListening reports whether the program's port accepts a connection.
+// isListening reports whether the program's port accepts a connection, and the program does not
+// seem to hang.
 func (s *Supervisor) isListening() bool {
+	if m := s.monitor.Load(); m != nil && m.isSilent.Load() {
+		return false
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	conn, err := s.DialProgram(ctx)
@@ -81,7 +89,7 @@ func (s *Supervisor) executeOnce(stop, kill context.Context, g Grant, hasAnswere
 	kill, killNow := context.WithCancel(kill)
 	var check sync.WaitGroup
 	g.Started = func(p Program) {
-		m := &monitor{Program: p}
+		m := &monitor{Program: p, onFirstAnswer: s.renewSoon}
 		s.monitor.Store(m)
 		check.Go(func() {
 			if !p.SkipsHealthCheck && m.awaitHang(stop, *hasAnswered) {
@@ -121,6 +129,7 @@ func (m *monitor) awaitHang(ctx context.Context, answeredEarlier bool) bool {
 		if n := m.reads.Load(); n != reads {
 			reads, silence = n, 0
 		}
+		m.isSilent.Store(silence >= silenceTimeout && (answeredEarlier || m.hasAnswered.Load()))
 		if m.hasAnswered.Load() && silence >= probeInterval+hangTimeout || answeredEarlier && silence >= startTimeout {
 			return true
 		}
@@ -165,8 +174,8 @@ func (c monitoredConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	if n > 0 {
 		c.monitor.reads.Add(1)
-		if bytes.HasPrefix(p[:n], []byte("HTTP/")) {
-			c.monitor.hasAnswered.Store(true)
+		if bytes.HasPrefix(p[:n], []byte("HTTP/")) && !c.monitor.hasAnswered.Swap(true) {
+			c.monitor.onFirstAnswer()
 		}
 	}
 	return n, err

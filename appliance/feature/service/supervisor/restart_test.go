@@ -126,7 +126,7 @@ func (p *testProgram) dial(context.Context) (net.Conn, error) {
 
 // withProgram runs fn just after "b" has started a program that ignores SIGTERM.
 func withProgram(t *testing.T, response string, delay time.Duration, skipsCheck bool, fn func(*testing.T, *testRunner, *testProgram)) {
-	withRunners(t, func(t *testing.T, a, b *testRunner) {
+	withRenewals(t, true, func(t *testing.T, a, b *testRunner) {
 		p := &testProgram{ctx: t.Context(), response: response}
 		p.delay.Store(int64(delay))
 		b.program.Store(&Program{Dial: p.dial, SkipsHealthCheck: skipsCheck})
@@ -145,7 +145,9 @@ func TestHealthCheck_RestartsHungProgramThenHandsOver(t *testing.T) {
 				t.Error("the program is not reported as listening")
 			}
 			p.delay.Store(int64(never))
-			b.expectAfter(hangTimeout, "ab")
+			if b.expectAfter(hangTimeout, "ab"); b.agent.Status().IsListening {
+				t.Error("the silent program is reported as listening")
+			}
 			if !b.expectAfter(18*time.Second, "abb")[1].wasKilled {
 				t.Error("the program was not killed")
 			}

@@ -29,6 +29,8 @@ type testService struct {
 	writes     uint64
 	executions []execution
 	agents     []*lease.Agent
+
+	usesHeartbeats atomic.Bool
 }
 
 // execution is one start of the program.
@@ -48,9 +50,9 @@ type testRunner struct {
 	current    string // the run that has begun
 	stop       func() // stops the supervisor and waits for it
 
-	isStopped, hasOldBox, isCutOff, isIndispensable, losesReplies, crashes atomic.Bool
-	program                                                                atomic.Pointer[Program] // nil for a program that never listens
-	suspendedFor, shutdownTime                                             atomic.Int64
+	missesHeartbeats, isStopped, hasOldBox, isCutOff, isIndispensable, losesReplies, crashes atomic.Bool
+	program                                                                                  atomic.Pointer[Program] // nil for a program that never listens
+	latency, suspendedFor, shutdownTime                                                      atomic.Int64
 }
 
 func (r *testRunner) Current() string        { return r.current }
@@ -74,7 +76,13 @@ func (s *testService) runners(context.Context) (list []lease.RunnerStatus) {
 func (r *testRunner) Partitioned() bool   { return r.isCutOff.Load() }
 func (r *testRunner) Indispensable() bool { return r.isIndispensable.Load() }
 
-func (r *testRunner) GetObject(context.Context, string, raftnode.Consistency) (catalog.Object, error) {
+func (r *testRunner) GetObject(_ context.Context, _ string, c raftnode.Consistency) (catalog.Object, error) {
+	if c == raftnode.Linearizable {
+		defer r.delay()
+	}
+	if c == raftnode.Linearizable && r.Partitioned() && !r.Indispensable() {
+		return catalog.Object{}, raftnode.ErrPartitioned
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.object.Name == "" {
@@ -84,6 +92,7 @@ func (r *testRunner) GetObject(context.Context, string, raftnode.Consistency) (c
 }
 
 func (r *testRunner) WriteObjects(_ context.Context, _ ident.AccountID, w raftnode.ObjectWrite) (catalog.Object, error) {
+	r.delay()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch c, o := w.Conditions[0], r.object; {
@@ -155,23 +164,32 @@ func (r *testRunner) start() {
 	time.Sleep(100 * time.Millisecond)
 }
 
-// withRunners runs fn one minute after starting the runner "a", which holds the lease, and "b".
+// withRunners runs fn one minute after starting the runner "a", which holds the lease, and "b". It
+// does so once with a write for each renewal, and once with heartbeats.
 func withRunners(t *testing.T, fn func(t *testing.T, a, b *testRunner)) {
+	for _, usesHeartbeats := range []bool{false, true} {
+		withRenewals(t, usesHeartbeats, fn)
+	}
+}
+
+func withRenewals(t *testing.T, usesHeartbeats bool, fn func(t *testing.T, a, b *testRunner)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &testService{t: t}
-		start := func(name string) *testRunner {
-			r := &testRunner{testService: s}
-			r.agent = &lease.Agent{Bucket: r, RunnerID: name, Runners: s.runners}
-			s.mu.Lock()
-			s.agents = append(s.agents, r.agent)
-			s.mu.Unlock()
-			r.start()
-			return r
-		}
-		a, b := start("a"), start("b")
+		s.usesHeartbeats.Store(usesHeartbeats)
+		a, b := s.addRunner("a"), s.addRunner("b")
 		s.expectAfter(time.Minute, "a")
 		fn(t, a, b)
 	})
+}
+
+func (s *testService) addRunner(name string) *testRunner {
+	r := &testRunner{testService: s}
+	r.agent = &lease.Agent{Bucket: r, Box: ident.BoxID(name), RunnerID: name, Runners: s.runners, Heartbeats: r}
+	s.mu.Lock()
+	s.agents = append(s.agents, r.agent)
+	s.mu.Unlock()
+	r.start()
+	return r
 }
 
 // expectAfter waits, and checks which runners have started the program so far, one letter a start.
