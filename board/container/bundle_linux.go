@@ -20,14 +20,16 @@ import (
 )
 
 const (
-	hostname     = "service"
-	maxOpenFiles = 4096 // the kernel's default hard limit, which needs no privilege
+	hostname           = "service"
+	oomScoreAdjustment = 1000 // when the box runs out of memory, the kernel kills programs first
+	maxOpenFiles       = 4096 // the kernel's default hard limit, which needs no privilege
 )
 
-// bundle is what crun needs to start a container (the OCI runtime specification, bundle.md). Its
-// directory is a tmpfs, so secrets in the environment never reach a disk.
+// bundle is what crun needs to start a container (the OCI runtime specification). Its directory is
+// a tmpfs, so secrets in the environment never reach a disk.
 type bundle struct {
 	Spec
+	id      string // crun's name for the container, which differs from that of any earlier one
 	dir     string
 	process specs.Process
 	mounts  []specs.Mount
@@ -74,6 +76,9 @@ func (b *bundle) bind(source, name string) error {
 // mountRoot mounts the image with an empty overlay.
 func (b *bundle) mountRoot() error {
 	const flags = unix.MS_NODEV | unix.MS_NOSUID
+	if err := os.MkdirAll(b.dir, 0o700); err != nil {
+		return err
+	}
 	if err := unix.Mount("tmpfs", b.dir, "tmpfs", flags, "mode=711,size=16m"); err != nil {
 		return os.NewSyscallError("mount tmpfs", err)
 	}
@@ -179,7 +184,7 @@ func (b *bundle) processFor(u *user.ExecUser) specs.Process {
 		User:            specs.User{UID: uint32(u.Uid), GID: uint32(u.Gid), Umask: new(uint32(0o022))},
 		Capabilities:    &specs.LinuxCapabilities{Bounding: capabilities},
 		Rlimits:         []specs.POSIXRlimit{{Type: "RLIMIT_NOFILE", Soft: maxOpenFiles, Hard: maxOpenFiles}, {Type: "RLIMIT_CORE"}},
-		NoNewPrivileges: true, OOMScoreAdj: new(1000),
+		NoNewPrivileges: true, OOMScoreAdj: new(oomScoreAdjustment),
 	}
 	if u.Uid == 0 {
 		p.Capabilities.Permitted, p.Capabilities.Effective = capabilities, capabilities
@@ -202,6 +207,7 @@ func newMount(target, kind, source, options string) specs.Mount {
 // writeConfig writes config.json for a container that joins the namespaces of the process initPID.
 func (b *bundle) writeConfig(initPID int) (err error) {
 	join := func(name string) string { return fmt.Sprintf("/proc/%d/ns/%s", initPID, name) }
+	disk := specs.LinuxBlockIODevice{Major: int64(unix.Major(b.Disk.device)), Minor: int64(unix.Minor(b.Disk.device))}
 	config := specs.Spec{
 		Version: "1.0.2", Hostname: hostname, Root: &specs.Root{Path: b.path("rootfs")}, Process: &b.process,
 		Mounts: append([]specs.Mount{ // the content of each tmpfs counts as the program's memory
@@ -219,10 +225,12 @@ func (b *bundle) writeConfig(initPID int) (err error) {
 				{Type: "network", Path: join("net")}, {Type: "pid", Path: join("pid")}, {Type: "user", Path: join("user")},
 				{Type: "mount"}, {Type: "ipc"}, {Type: "uts"}, {Type: "cgroup"},
 			},
-			CgroupsPath: "/" + b.Disk.key + "/program",
+			CgroupsPath: "/" + b.Disk.key + "/" + b.id,
 			Resources: &specs.LinuxResources{ // Java, Go and others adapt to the limits of their own cgroup
 				Memory: &specs.LinuxMemory{Limit: &b.MemoryBytes},
 				CPU:    &specs.LinuxCPU{Quota: new(cpuQuotaMicros()), Period: new(uint64(cpuPeriodMicros))},
+				// With cgroup v1, the parent's limit on writes does not apply to its children.
+				BlockIO: &specs.LinuxBlockIO{ThrottleWriteBpsDevice: []specs.LinuxThrottleDevice{{LinuxBlockIODevice: disk, Rate: maxWriteBytesPerSecond}}},
 			},
 			// Docker's lists, and the files that identify the box's hardware and disks.
 			MaskedPaths: strings.Fields(`/proc/acpi /proc/asound /proc/interrupts /proc/kcore /proc/keys /proc/latency_stats
@@ -233,10 +241,6 @@ func (b *bundle) writeConfig(initPID int) (err error) {
 	if config.Linux.Seccomp, err = seccomp.GetDefaultProfile(&config); err != nil {
 		return err
 	}
-	return writeJSON(b.path("config.json"), config)
-}
-
-func writeJSON(path string, v any) error {
-	text, err := json.Marshal(v)
-	return errors.Join(err, os.WriteFile(path, text, 0o600))
+	text, err := json.Marshal(config)
+	return errors.Join(err, os.WriteFile(b.path("config.json"), text, 0o600))
 }

@@ -2,13 +2,14 @@ package container
 
 import (
 	"context"
+	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -47,9 +48,11 @@ func (r *Runtime) Start(s Spec) (*Container, error) {
 	}
 	s.MemoryBytes &^= 1<<20 - 1 // the kernel rounds to pages
 	c := &Container{programDir: r.cfg.ProgramDir, cgroup: cgroup(s.Disk.key), exited: make(chan struct{})}
-	c.bundle = bundle{Spec: s, dir: filepath.Join(s.Disk.runDir, "bundle")}
-	if err := os.Mkdir(c.dir, 0o700); err != nil {
-		return nil, wrap(ErrCannotStart, err)
+	c.bundle = bundle{Spec: s, id: rand.Text(), dir: filepath.Join(s.Disk.runDir, "bundle")}
+	s.Disk.mu.Lock()
+	defer s.Disk.mu.Unlock()
+	if s.Disk.isClosed || s.Disk.container != nil && !s.Disk.container.hasExited() {
+		return nil, wrap(ErrCannotStart, errors.New("its disk is closed or in use"))
 	}
 	run, err := c.start()
 	if err != nil {
@@ -58,7 +61,7 @@ func (r *Runtime) Start(s Spec) (*Container, error) {
 		}
 		return nil, errors.Join(err, c.cleanUp())
 	}
-	c.program = run.process
+	c.program, s.Disk.container = run.process, c
 	go func() {
 		defer close(c.exited)
 		if code := run.wait(); code != 0 {
@@ -93,7 +96,8 @@ func (c *Container) start() (*crunProcess, error) {
 	if err := c.writeConfig(c.init.Pid); err != nil {
 		return nil, wrap(ErrNoIsolation, err)
 	}
-	return c.startCrun(ctx, nil, c.Output, "run", "--no-new-keyring", "--bundle", c.dir)
+	run := &crunProcess{output: c.Output, onStart: func(int) {}}
+	return run, c.startCrun(ctx, run, "run", "--no-new-keyring", "--bundle", c.dir)
 }
 
 // startInit starts catatonit as PID 1 of new user and PID namespaces, which crun then joins. As a
@@ -124,7 +128,7 @@ func (c *Container) cleanUp() error {
 	if c.init != nil {
 		c.init.Kill() // fails if it has exited
 	}
-	return errors.Join(c.cgroup.remove(), unmountAndRemove(c.dir))
+	return errors.Join(c.cgroup.remove(), removeBundle(c.dir))
 }
 
 // Wait returns when the program and all its processes have ended. The error is nil or an
@@ -142,13 +146,20 @@ func (c *Container) Kill() error {
 	c.isKilled.Store(true)
 	c.init.Kill() // fails if it has exited
 	return retry(kernelTimeout, func() error {
-		select {
-		case <-c.exited:
+		if c.hasExited() {
 			return nil
-		default:
-			return errors.Join(errors.New("kill the program: it does not end"), c.Thaw())
 		}
+		return errors.Join(errors.New("kill the program: it does not end"), c.Thaw())
 	})
+}
+
+func (c *Container) hasExited() bool {
+	select {
+	case <-c.exited:
+		return true
+	default:
+		return false
+	}
 }
 
 // Freeze stops all processes until [Container.Thaw]. If it fails, they keep running.
@@ -194,111 +205,24 @@ func (c *Container) startCommand(ctx context.Context, args []string, stdin io.Re
 	defer c.startMu.Unlock()
 	process := c.process
 	process.Args = args
-	if c.program.Signal(syscall.Signal(0)) != nil || writeJSON(c.path("command.json"), process) != nil {
-		return nil, wrap(ErrCannotStart, os.ErrProcessDone)
-	}
-	return c.startCrun(ctx, stdin, output, "exec", "--process", c.path("command.json"))
-}
-
-// crunProcess is a run of crun that waits for one process in the container.
-type crunProcess struct {
-	cmd     *exec.Cmd
-	process *os.Process
-	exited  chan struct{} // closed when crun has exited and the output is copied
-}
-
-// startCrun runs crun, and returns when that has started its process. ctx limits only the start.
-func (c *Container) startCrun(ctx context.Context, stdin io.Reader, output io.Writer, args ...string) (*crunProcess, error) {
-	base := c.path(fmt.Sprint("crun", c.commands.Add(1)))
-	defer os.Remove(base + ".pid")
-	defer os.Remove(base + ".log")
-	args = append([]string{"--root", c.path("state"), "--log", base + ".log"}, append(args, "--pid-file", base+".pid", "program")...)
-	p := &crunProcess{cmd: exec.Command(filepath.Join(c.programDir, "crun"), args...), exited: make(chan struct{})}
-	if err := p.start(stdin, output); err != nil {
+	if err := c.program.Signal(syscall.Signal(0)); err != nil {
 		return nil, wrap(ErrCannotStart, err)
 	}
-	for hasExited := false; ; {
-		if pid, _ := strconv.Atoi(readText(base + ".pid")); pid > 0 {
-			p.process, _ = os.FindProcess(pid) // never fails on Linux
-			return p, nil
-		} else if hasExited {
-			_, reason, _ := strings.Cut(readText(base+".log"), "Z: ") // after the time
-			return nil, wrap(ErrCannotStart, fmt.Errorf("crun: %s", reason))
-		}
-		select {
-		case <-ctx.Done():
-			p.cmd.Process.Kill() // fails if it has exited
-			p.wait()
-			return nil, wrap(ErrCannotStart, ctx.Err())
-		case <-p.exited:
-			hasExited = true
-		case <-time.After(2 * time.Millisecond):
-		}
-	}
-}
-
-func (p *crunProcess) start(stdin io.Reader, output io.Writer) error {
+	// crun does not apply the OOM score to a command. It gets the score itself while it waits for the
+	// command on a pipe, and the command inherits it.
 	r, w, err := os.Pipe()
 	if err != nil {
-		return err
+		return nil, err
 	}
+	defer r.Close()
 	defer w.Close()
-	p.cmd.Stdout, p.cmd.Stderr, p.cmd.Env, p.cmd.SysProcAttr = w, w, []string{}, &syscall.SysProcAttr{Setsid: true}
-	input, err := p.cmd.StdinPipe()
-	if err = errors.Join(err, w.Chmod(0o666)); err == nil { // every user can open /dev/stdout
-		err = p.cmd.Start()
-	}
-	if err != nil {
-		return errors.Join(err, r.Close())
-	}
-	go func() { // nothing waits for this goroutine, because stdin may block
-		if stdin != nil {
-			io.Copy(input, stdin) // a command need not read its input
+	run := &crunProcess{stdin: stdin, output: output, extraFiles: []*os.File{r}, onStart: func(pid int) {
+		if writeText(fmt.Sprintf("/proc/%d/oom_score_adj", pid), fmt.Sprint(oomScoreAdjustment)) == nil {
+			json.NewEncoder(w).Encode(process) // crun refuses an incomplete command
 		}
-		input.Close()
-	}()
-	var copying sync.WaitGroup
-	copying.Go(func() { copySlowly(output, r) })
-	go func() {
-		defer close(p.exited)
-		defer r.Close()
-		p.cmd.Wait()                                   // ProcessState has the result
-		r.SetReadDeadline(time.Now().Add(time.Second)) // a process in the background may keep the pipe
-		copying.Wait()
-	}()
-	return nil
-}
-
-// copySlowly copies at most 1 MB a second, so that a program cannot keep redhen busy with output.
-func copySlowly(w io.Writer, r io.Reader) {
-	for buffer := make([]byte, 32<<10); ; {
-		n, err := r.Read(buffer)
-		if err != nil {
-			return
-		}
-		if w != nil {
-			w.Write(buffer[:n]) // a failing log must not stop the program
-		}
-		time.Sleep(max(time.Duration(n)*time.Microsecond, time.Millisecond))
-	}
-}
-
-// wait returns the exit code of the process.
-func (p *crunProcess) wait() int {
-	<-p.exited
-	if code := p.cmd.ProcessState.ExitCode(); code >= 0 {
-		return code
-	}
-	return killedCode
-}
-
-// kill kills the process with its process group. crun then exits by itself, unless it hangs.
-func (p *crunProcess) kill() {
-	if p.process.Signal(syscall.SIGSTOP) == nil { // the ID is still that of the process
-		unix.Kill(-p.process.Pid, unix.SIGKILL) // fails if the process leads no group
-		p.process.Kill()                        // fails if it does
-	}
-	time.AfterFunc(kernelTimeout, func() { p.cmd.Process.Kill() })
+		w.Close()
+	}}
+	return run, c.startCrun(ctx, run, "exec", "--process", "/proc/self/fd/3")
 }
 
 // BytesOutsideVolumes returns the size of the files that the program has written outside its volumes

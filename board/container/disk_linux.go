@@ -30,7 +30,10 @@ type Disk struct {
 	runDir string
 	file   diskFile
 	device uint64 // the number of the loop device
-	close  func() error
+
+	mu        sync.Mutex
+	container *Container // the latest one, or nil
+	isClosed  bool
 }
 
 type diskFile struct {
@@ -106,7 +109,6 @@ func (r *Runtime) OpenDisk(name string, size int64) (*Disk, error) {
 		}
 		return nil, wrap(ErrNoDisk, err)
 	}
-	d.close = sync.OnceValue(d.unmount)
 	return d, nil
 }
 
@@ -256,12 +258,19 @@ func (d *Disk) Usage() (Usage, error) {
 
 // Close kills a container that runs on the disk, and unmounts the disk. Unless it fails, the kernel
 // has closed the disk's file, so an encrypted directory can be locked. It may be called again.
-func (d *Disk) Close() error { return d.close() }
-
-func (d *Disk) unmount() error {
-	if err := errors.Join(cgroup(d.key).remove(), unmountAndRemove(d.runDir, "bundle"), unmountAndRemove(d.Path())); err != nil {
+func (d *Disk) Close() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.isClosed {
+		return nil
+	}
+	if d.container != nil {
+		d.container.Kill() // if the program does not end, removing the cgroup fails
+	}
+	if err := errors.Join(cgroup(d.key).remove(), removeBundle(d.runDir+"/bundle"), unmountAndRemove(d.Path())); err != nil {
 		return err
 	}
+	d.isClosed = true
 	if _, err := os.Stat(d.file.path); err != nil {
 		return ignoreMissing(err)
 	}

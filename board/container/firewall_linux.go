@@ -20,6 +20,9 @@ const (
 	// guardTable exists while this package has switched forwarding on. It drops all forwarded packets
 	// that do not belong to a program.
 	guardTable = "redhen-forwarding"
+	// firstSourcePort is above the ports that the box uses. Masquerading keeps a source port, so a
+	// program could otherwise receive packets that are meant for the box.
+	firstSourcePort = 61000
 )
 
 // tablesMu serializes changes of the firewall, because all networks share the guard table.
@@ -56,7 +59,8 @@ type rule = []expr.Any
 
 // writeRules sets the firewall of one network, in one transaction.
 func writeRules(link string, addr netip.Addr, blocked []netip.Prefix) error {
-	const sourceOffset, destinationOffset, smtpPort = 12, 16, 25
+	const sourceOffset, destinationOffset = 12, 16
+	const sourcePortOffset, destinationPortOffset, smtpPort = 0, 2, 25
 	from, to := matchInterface(expr.MetaKeyIIFNAME, link+"\x00"), matchInterface(expr.MetaKeyOIFNAME, link+"\x00")
 	isIPv4, isTCP := matchMeta(expr.MetaKeyNFPROTO, unix.NFPROTO_IPV4), matchMeta(expr.MetaKeyL4PROTO, unix.IPPROTO_TCP)
 	isUDP := matchMeta(expr.MetaKeyL4PROTO, unix.IPPROTO_UDP)
@@ -81,8 +85,9 @@ func writeRules(link string, addr netip.Addr, blocked []netip.Prefix) error {
 	for _, p := range blocked {
 		t.add(isIPv4, matchAddr(destinationOffset, p), refuse)
 	}
-	t.add(isTCP, rule{&expr.Payload{DestRegister: 1, Base: expr.PayloadBaseTransportHeader, Offset: 2, Len: 2}, equals(0, smtpPort)}, refuse)
+	t.add(isTCP, matchPort(destinationPortOffset, expr.CmpOpEq, smtpPort), refuse)
 	t.add(isKnown, accept)
+	t.add(matchPort(sourcePortOffset, expr.CmpOpLt, firstSourcePort), refuse)
 	t.add(matchState(expr.CtStateBitINVALID), drop)
 	// The connection tables of the box and of the home router are small.
 	t.add(rule{&expr.Limit{Type: expr.LimitTypePkts, Over: true, Rate: 20, Unit: expr.LimitTimeSecond, Burst: 500}}, drop)
@@ -95,13 +100,8 @@ func writeRules(link string, addr netip.Addr, blocked []netip.Prefix) error {
 	t.add(to, isKnown, accept)
 	t.add(to, drop)
 
-	// The source ports lie above those that the box uses, so a program cannot take over their traffic.
-	t.chain("masquerade", nftables.ChainHookPostrouting, nftables.ChainPriorityNATSource)
-	t.add(isOwn, rule{
-		&expr.Immediate{Register: 1, Data: binary.BigEndian.AppendUint16(nil, 61000)},
-		&expr.Immediate{Register: 2, Data: binary.BigEndian.AppendUint16(nil, 65535)},
-		&expr.Masq{ToPorts: true, RegProtoMin: 1, RegProtoMax: 2},
-	})
+	t.chain("nat", nftables.ChainHookPostrouting, nftables.ChainPriorityNATSource)
+	t.add(isOwn, rule{&expr.Masq{}})
 	tablesMu.Lock()
 	defer tablesMu.Unlock()
 	return t.commit()
@@ -201,6 +201,12 @@ func matchInterface(key expr.MetaKey, prefix string) rule { return matchMeta(key
 func matchAddr(offset uint32, p netip.Prefix) rule {
 	load := &expr.Payload{DestRegister: 1, Base: expr.PayloadBaseNetworkHeader, Offset: offset, Len: 4}
 	return rule{load, masked(net.CIDRMask(p.Bits(), 32)), equals(p.Addr().AsSlice()...)}
+}
+
+// matchPort compares the port at an offset in the TCP or UDP header.
+func matchPort(offset uint32, op expr.CmpOp, port uint16) rule {
+	load := &expr.Payload{DestRegister: 1, Base: expr.PayloadBaseTransportHeader, Offset: offset, Len: 2}
+	return rule{load, &expr.Cmp{Op: op, Register: 1, Data: binary.BigEndian.AppendUint16(nil, port)}}
 }
 
 // matchState matches a packet whose connection is in one of the states.

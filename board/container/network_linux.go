@@ -114,6 +114,8 @@ func (n *Network) setUpProgram() error {
 		configureLink("lo", netip.Addr{}),
 		configureLink("eth0", n.addr, netlink.Route{Gw: nextHopAddr.AsSlice(), Flags: unix.RTNH_F_ONLINK}),
 		configureLink("box0", netip.Addr{}, netlink.Route{Dst: hostNet(gatewayAddr), Src: n.addr.AsSlice()}),
+		writeText("/proc/sys/net/ipv4/ip_local_port_range", fmt.Sprint(firstSourcePort, 65535)),
+		writeText("/proc/sys/net/ipv4/tcp_tw_reuse", "1"), // makes up for the short range
 		writeText("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0"))
 }
 

@@ -123,19 +123,25 @@ func removeLeftovers(id string) error {
 		if err := cgroup(key).remove(); err != nil {
 			return err
 		}
-		if err := errors.Join(disconnect(key), unmountAndRemove(dir, name, "bundle"), unmountAndRemove(dir, name, "disk")); err != nil {
+		if err := errors.Join(disconnect(key), removeBundle(dir+"/"+name+"/bundle"), unmountAndRemove(dir+"/"+name+"/disk")); err != nil {
 			return err
 		}
 	}
 	return os.RemoveAll(dir)
 }
 
-// unmountAndRemove detaches all mounts at and below a directory, and removes the directory.
-func unmountAndRemove(path ...string) error {
-	dir := filepath.Join(path...)
-	for unix.Unmount(dir, unix.MNT_DETACH) == nil {
-	}
+// unmountAndRemove detaches the mounts at and below a directory, and removes the directory.
+func unmountAndRemove(dir string) error {
+	unix.Unmount(dir, unix.MNT_DETACH) // if a mount stays, the removal fails
 	return ignoreMissing(os.Remove(dir))
+}
+
+// removeBundle unmounts a bundle. A crun that is just exiting may create its state directory again.
+func removeBundle(dir string) error {
+	if err := unmountAndRemove(dir); !errors.Is(err, unix.ENOTEMPTY) {
+		return err
+	}
+	return os.RemoveAll(dir)
 }
 
 // openLocked opens or creates a file and waits for an exclusive lock on it.

@@ -1,0 +1,125 @@
+// Package containertest lets a test run real containers, as root, without changing the machine's
+// mounts, network or firewall.
+package containertest
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/vishvananda/netlink"
+	"golang.org/x/sys/unix"
+
+	"redhen/board/container"
+)
+
+// Enter runs a test again in a child process with its own network, mounts and process IDs, in which
+// any number of runtimes can work. It returns true in the child and false in the parent.
+func Enter(t *testing.T) bool {
+	const childEnvVar = "REDHEN_TEST_CONTAINERS"
+	_, err := os.Stat("/sys/fs/cgroup/cgroup.controllers")
+	hasV1 := err != nil
+	if os.Getenv(childEnvVar) != "" {
+		check(t, unix.Mount("proc", "/proc", "proc", 0, ""), unix.Mount("tmpfs", "/run", "tmpfs", 0, "mode=755"))
+		if setUpLink(t, "lo"); hasV1 {
+			mountCgroupV1(t)
+		}
+		t.Cleanup(func() { check(t, container.CleanUp()) })
+		return true
+	}
+	cmd := exec.Command(os.Args[0], "-test.v", "-test.run", "^"+t.Name()+"$")
+	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), childEnvVar+"=1"), t.Output(), t.Output()
+	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: unix.CLONE_NEWNET | unix.CLONE_NEWPID, Unshareflags: unix.CLONE_NEWNS, Pdeathsig: unix.SIGKILL}
+	if hasV1 {
+		cmd.SysProcAttr.Cloneflags |= unix.CLONE_NEWCGROUP // the containers stay within the test's own limits
+	}
+	runtime.LockOSThread() // the parent-death signal comes when the thread ends
+	defer runtime.UnlockOSThread()
+	check(t, cmd.Run())
+	return false
+}
+
+// mountCgroupV1 mounts the v1 hierarchies again without the v2 hierarchy, since crun refuses a mix.
+func mountCgroupV1(t *testing.T) {
+	groups, err := os.ReadFile("/proc/self/cgroup")
+	check(t, err, unix.Unmount("/sys/fs/cgroup", unix.MNT_DETACH), unix.Mount("tmpfs", "/sys/fs/cgroup", "tmpfs", 0, "mode=755"))
+	for line := range strings.Lines(string(groups)) {
+		controllers := strings.Split(line, ":")[1]
+		if controllers == "" {
+			continue
+		}
+		dir := "/sys/fs/cgroup/" + strings.TrimPrefix(controllers, "name=")
+		check(t, os.Mkdir(dir, 0o755), unix.Mount("cgroup", dir, "cgroup", 0, strings.Replace(controllers, "name=", "none,name=", 1)))
+		for name := range strings.SplitSeq(controllers, ",") {
+			os.Symlink(dir, "/sys/fs/cgroup/"+name) // fails for a controller with its own hierarchy
+		}
+	}
+}
+
+// ProgramDir returns a directory with the crun and catatonit on the PATH, for --container-runtime.
+func ProgramDir(t *testing.T) string {
+	dir := t.TempDir()
+	for _, name := range []string{"crun", "catatonit"} {
+		path, lookErr := exec.LookPath(name)
+		program, err := os.ReadFile(path)
+		check(t, lookErr, err, os.WriteFile(filepath.Join(dir, name), program, 0o755))
+	}
+	return dir
+}
+
+// Router is a network namespace that plays the home router, and every host at home and on the
+// internet. It has no way out.
+type Router struct{ calls chan func() }
+
+// NewRouter connects the test's namespace, as 192.168.1.2 on eth0, to a router at 192.168.1.1 on
+// lan0. The router also answers at further addresses, which are in CIDR notation.
+func NewRouter(t *testing.T, addrs ...string) *Router {
+	r := &Router{make(chan func())}
+	go func() { // ends with the child process
+		runtime.LockOSThread()
+		for call := range r.calls {
+			call()
+		}
+	}()
+	var err error
+	var thread int
+	r.Run(func() { thread, err = unix.Gettid(), unix.Unshare(unix.CLONE_NEWNET) })
+	veth := netlink.NewVeth(netlink.NewLinkAttrs())
+	veth.Name, veth.PeerName, veth.PeerNamespace = "eth0", "lan0", netlink.NsPid(thread)
+	check(t, err)
+	check(t, netlink.LinkAdd(veth))
+	r.Run(func() { setUpLink(t, "lo"); setUpLink(t, "lan0", append(addrs, "192.168.1.1/24")...) })
+	setUpLink(t, "eth0", "192.168.1.2/24")
+	check(t, netlink.RouteAdd(&netlink.Route{Gw: []byte{192, 168, 1, 1}}))
+	return r
+}
+
+// Run calls f in the router's namespace. Sockets that f opens stay there.
+func (r *Router) Run(f func()) {
+	done := make(chan struct{})
+	r.calls <- func() { defer close(done); f() }
+	<-done
+}
+
+func setUpLink(t *testing.T, name string, addrs ...string) {
+	link, err := netlink.LinkByName(name)
+	check(t, err)
+	for _, text := range addrs {
+		addr, err := netlink.ParseAddr(text)
+		check(t, err)
+		check(t, netlink.AddrAdd(link, addr))
+	}
+	check(t, netlink.LinkSetUp(link))
+}
+
+func check(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,124 @@
+package container
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"sync"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// crunProcess is a run of crun that waits for one process in the container.
+type crunProcess struct {
+	stdin      io.Reader // may be nil
+	output     io.Writer // may be nil
+	extraFiles []*os.File
+	onStart    func(pid int) // runs in its own goroutine when crun has started
+
+	cmd     *exec.Cmd
+	process *os.Process
+	exited  chan struct{} // closed when crun has exited and the output is copied
+}
+
+// startCrun runs crun, and returns when that has started its process. ctx limits only the start.
+func (c *Container) startCrun(ctx context.Context, p *crunProcess, args ...string) error {
+	base := c.path(fmt.Sprint("crun", c.commands.Add(1)))
+	defer os.Remove(base + ".pid")
+	defer os.Remove(base + ".log")
+	args = append([]string{"--root", c.path("state"), "--log", base + ".log"}, append(args, "--pid-file", base+".pid", c.id)...)
+	p.cmd, p.exited = exec.Command(filepath.Join(c.programDir, "crun"), args...), make(chan struct{})
+	if err := p.start(); err != nil {
+		return wrap(ErrCannotStart, err)
+	}
+	go p.onStart(p.cmd.Process.Pid)
+	for hasExited := false; ; {
+		if pid, _ := strconv.Atoi(readText(base + ".pid")); pid > 0 {
+			p.process, _ = os.FindProcess(pid) // never fails on Linux
+			return nil
+		} else if hasExited {
+			return wrap(ErrCannotStart, fmt.Errorf("crun: %.500s", readText(base+".log")))
+		}
+		select {
+		case <-ctx.Done():
+			p.cmd.Process.Kill() // fails if it has exited
+			p.wait()
+			return wrap(ErrCannotStart, ctx.Err())
+		case <-p.exited:
+			hasExited = true
+		case <-time.After(2 * time.Millisecond):
+		}
+	}
+}
+
+func (p *crunProcess) start() error {
+	r, w, err := os.Pipe()
+	if err != nil {
+		return err
+	}
+	defer w.Close()
+	p.cmd.Stdout, p.cmd.Stderr, p.cmd.ExtraFiles = w, w, p.extraFiles
+	p.cmd.Env, p.cmd.SysProcAttr = []string{}, &syscall.SysProcAttr{Setsid: true}
+	input, err := p.cmd.StdinPipe()
+	if err = errors.Join(err, w.Chmod(0o666)); err == nil { // every user can open /dev/stdout
+		err = p.cmd.Start()
+	}
+	if err != nil {
+		return errors.Join(err, r.Close())
+	}
+	go func() { // nothing waits for this goroutine, because stdin may block
+		if p.stdin != nil {
+			io.Copy(input, p.stdin) // a command need not read its input
+		}
+		input.Close()
+	}()
+	var copying sync.WaitGroup
+	copying.Go(func() { copySlowly(p.output, r) })
+	go func() {
+		defer close(p.exited)
+		defer r.Close()
+		p.cmd.Wait()                                   // ProcessState has the result
+		r.SetReadDeadline(time.Now().Add(time.Second)) // a process in the background may keep the pipe
+		copying.Wait()
+	}()
+	return nil
+}
+
+// copySlowly copies at most 1 MB a second, so that a program cannot keep redhen busy with output.
+func copySlowly(w io.Writer, r io.Reader) {
+	for buffer := make([]byte, 32<<10); ; {
+		n, err := r.Read(buffer)
+		if err != nil {
+			return
+		}
+		if w != nil {
+			w.Write(buffer[:n]) // a failing log must not stop the program
+		}
+		time.Sleep(max(time.Duration(n)*time.Microsecond, time.Millisecond))
+	}
+}
+
+// wait returns the exit code of the process.
+func (p *crunProcess) wait() int {
+	<-p.exited
+	if code := p.cmd.ProcessState.ExitCode(); code >= 0 {
+		return code
+	}
+	return killedCode
+}
+
+// kill kills the process with its process group. crun then exits by itself, unless it hangs.
+func (p *crunProcess) kill() {
+	if p.process.Signal(syscall.SIGSTOP) == nil { // the ID is still that of the process
+		unix.Kill(-p.process.Pid, unix.SIGKILL) // fails if the process leads no group
+		p.process.Kill()                        // fails if it does
+	}
+	time.AfterFunc(kernelTimeout, func() { p.cmd.Process.Kill() })
+}

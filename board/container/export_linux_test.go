@@ -1,0 +1,16 @@
+//go:build long
+
+package container
+
+import "net/netip"
+
+const RunRoot = runRoot
+
+// Addr returns the address of the program.
+func (n *Network) Addr() netip.Addr { return n.addr }
+
+// LinkName returns the name of the box's interface, which is also that of the firewall table.
+func (n *Network) LinkName() string { return n.link }
+
+// Run calls f in the network namespace of the program.
+func (n *Network) Run(f func() error) error { return n.program.run(f) }
