@@ -253,8 +253,8 @@ func (o *sampleOwner) createContent(k *datakind.Kind, s *kindSample) bool {
 
 // installProgram creates a hosted service with data.
 func (o *sampleOwner) installProgram(s *kindSample) {
-	h := createHostedRecords(o.t, o.box, o.id, o.login+"-forum", circlestate.Variable{Name: "TRACE", Value: s.trace})
-	o.noteWrite(nil, h.put(h.store(o.box), "sample", o.body()))
+	h := createHostedRecords(o.t, o.box, o.id, o.login+"-forum", circlestate.Variable{Name: "MODE", Value: "open"})
+	o.noteWrite(nil, errors.Join(h.put(h.store(o.box), "sample", o.body()), h.saveSnapshot(h.store(o.box), s.trace)))
 	s.ref = circlestate.CredentialRef{Kind: circlestate.CredProgram, ID: append(binary.BigEndian.AppendUint64(nil, uint64(o.share(h.id, nil))), o.box.ID()...)}
 	s.state = func(b *appliancetest.Box) string {
 		data := digestOf(h.store(b).Open(o.t.Context(), "sample"))

@@ -3,11 +3,15 @@
 package appliancetest_test
 
 import (
+	"archive/tar"
+	"archive/zip"
 	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -15,8 +19,12 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/service"
+	"redhen/appliance/feature/service/image"
+	"redhen/appliance/feature/service/image/imagetest"
 	"redhen/appliance/feature/service/lease"
 	"redhen/appliance/feature/service/objects"
+	"redhen/appliance/feature/service/objects/objectstest"
+	"redhen/appliance/feature/service/snapshot"
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
@@ -248,11 +256,83 @@ func TestProgramRecords_FullQuotaLeavesLeaseAndDeletions(t *testing.T) {
 			}
 		}
 		must(t, run.Delete(ctx, objects.ImagePrefix+"layer"))
+		for _, name := range strings.Fields("a1 a2 a3 a4 a5 a6 b") {
+			must(t, h.put(run, name, ""))
+		}
+		if got := h.describe(run, "a"); got != "a1= a2= a3= a4= a5= a6=" {
+			t.Errorf("listed %q", got)
+		}
 		must(t, h.put(run, "1", large[:80_000]))
 		must(t, box.RaftNode().CollectGarbage(ctx))
-		if stats, err := box.RaftNode().Scrub(ctx, nil); err != nil || h.describe(run, "") != "1="+large[:80_000] {
+		if stats, err := box.RaftNode().Scrub(ctx, nil); err != nil || h.describe(run, "1") != "1="+large[:80_000] {
 			t.Errorf("the object is unreadable after garbage collection and a scrub: %+v, %v", stats, err)
 		}
+	})
+}
+
+// saveSnapshot saves a volume with one file.
+func (h hostedRecords) saveSnapshot(s objects.Store, content string) error {
+	dir := filepath.Join(h.t.TempDir(), "volumes")
+	replica := snapshot.Open(s, snapshot.Dir{Path: dir, Sync: func() error { return nil }})
+	defer replica.Close()
+	must(h.t, errors.Join(replica.CatchUp(h.t.Context()), replica.MarkDirty(), os.MkdirAll(dir+"/data", 0o755), os.WriteFile(dir+"/data/db", []byte(content), 0o644)))
+	_, err := replica.Save(h.t.Context(), s, nil, snapshot.Label{})
+	return err
+}
+
+func fileInTar(archive, name string) string {
+	r := tar.NewReader(strings.NewReader(archive))
+	for header, err := r.Next(); err == nil; header, err = r.Next() {
+		if content, _ := io.ReadAll(r); header.Name == name {
+			return string(content)
+		}
+	}
+	return ""
+}
+
+func TestProgramRecords_ExportHasDataSettingsAndImage(t *testing.T) {
+	withDatedCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+		t, ctx, box := v.t, v.t.Context(), boxes[0]
+		h := createHostedRecords(t, box, mustAccountID(t, box, "robin"), "wiki", circlestate.Variable{Name: "MODE", Value: "open"}, secretVariable("KEY", "hush"))
+		archive := imagetest.Archive(t, imagetest.New(t, "arm64", imagetest.Config{Cmd: []string{"/wiki"}}, imagetest.Files(t, map[string]string{"wiki": "program"})))
+		info, err := image.Import(ctx, h.store(box), bytes.NewReader(archive), t.TempDir(), image.Options{})
+		must(t, errors.Join(err, h.edit(box, func(p *circlestate.Program) { p.Image = info.Digest }), h.saveSnapshot(h.store(box), "lost side")))
+		for e := range h.store(box).List(ctx, "snapshots/", "") { // as a merge sets them aside
+			body, err := h.store(box).Open(ctx, e.Name)
+			must(t, errors.Join(err, h.store(box).Put(ctx, "aside/Oak Lane/2030-01-02 03.04.05/"+e.Name, body, e.Meta)))
+		}
+		must(t, h.saveSnapshot(h.store(box), "newest"))
+
+		body := box.LoggedInBrowser("robin").Get("/me/export").WantStatus(200).Body
+		all, err := zip.NewReader(strings.NewReader(body), int64(len(body)))
+		must(t, err)
+		read := func(name string) string {
+			i := slices.IndexFunc(all.File, func(f *zip.File) bool { return strings.HasSuffix(f.Name, "Services/wiki (program)/"+name) })
+			if i < 0 {
+				t.Fatalf("the export lacks %s", name)
+			}
+			content, err := fs.ReadFile(all, all.File[i].Name)
+			must(t, err)
+			return string(content)
+		}
+		if a, b := fileInTar(read("data.tar"), "data/db"), fileInTar(read("data Oak Lane 2030-01-02 03.04.05.tar"), "data/db"); a != "newest" || b != "lost side" {
+			t.Errorf("the data is %q, and %q was set aside", a, b)
+		}
+		if settings := read("settings.json"); !strings.Contains(settings, `"MODE": "open"`) || !strings.Contains(settings, `"KEY"`) || strings.Contains(settings, "hush") {
+			t.Errorf("settings: %s", settings)
+		}
+		if again, err := image.Import(ctx, objectstest.New(), strings.NewReader(read("image.tar")), t.TempDir(), image.Options{}); err != nil || again.Digest != info.Digest {
+			t.Errorf("the exported image is %+v: %v", again, err)
+		}
+
+		// "redhen export wiki" gets the snapshot that it has listed, even if the program saves again.
+		robin := newDataUser(t, box, "robin")
+		path := robin.call("GET /v1/spaces/wiki/tree?path=/program", "").Matches(`"path": ?"([^"]+)",\s*"name": ?"data.tar"`)[0]
+		must(t, h.saveSnapshot(h.store(box), "later"))
+		if got := fileInTar(robin.call("GET /v1/spaces/wiki/file?path="+path, "").Body, "data/db"); got != "newest" {
+			t.Errorf("%s has %q", path, got)
+		}
+		newDataUser(t, box, "anna").call("GET /v1/spaces/wiki/file?path="+path, "").WantStatus(404)
 	})
 }
 

@@ -114,7 +114,8 @@ func (s spaceStore) Open(ctx context.Context, name string) (io.ReadCloser, error
 
 func (s spaceStore) List(ctx context.Context, prefix, after string) iter.Seq2[objects.Entry, error] {
 	return func(yield func(objects.Entry, error) bool) {
-		for q := (catalog.ObjectQuery{Prefix: s.prefix + prefix, After: s.prefix + after, Full: true}); q.After != ""; {
+		// The first pages are small, because a standby polls only for the first entry.
+		for q := (catalog.ObjectQuery{Prefix: s.prefix + prefix, After: s.prefix + after, Limit: 4, Full: true}); q.After != ""; {
 			page, err := s.space.ListObjects(ctx, q, raftnode.LocalRead)
 			if err != nil {
 				yield(objects.Entry{}, translateStoreError(err))
@@ -125,7 +126,7 @@ func (s spaceStore) List(ctx context.Context, prefix, after string) iter.Seq2[ob
 					return
 				}
 			}
-			q.After = page.Next
+			q.After, q.Limit = page.Next, min(8*q.Limit, catalog.MaxObjectPage)
 		}
 	}
 }

@@ -25,6 +25,7 @@ type Source struct {
 	Spaces    *spaceprovider.Provider
 	Buckets   bucket.Buckets
 	Organizer *organizer.Organizer
+	Programs  Programs
 }
 
 func (s Source) reactions() *album.ReactionStore {
@@ -56,8 +57,18 @@ func (s Source) Space(files *space.FS, name string) Space {
 	return tree
 }
 
-// Bucket returns the tree of the current objects of a bucket.
-func (s Source) Bucket(b bucket.Bucket) Tree { return bucketTree{s.Buckets, b, catalog.ObjectPrefix} }
+// Bucket returns the tree of the current objects of a bucket. For a hosted service, they are in the
+// folder "bucket", next to the folder "program".
+func (s Source) Bucket(b bucket.Bucket) Tree {
+	current := bucketTree{s.Buckets, b, catalog.ObjectPrefix}
+	program, isHosted := s.Programs.tree(b.Name)
+	if !isHosted {
+		return current
+	}
+	return folder(func(context.Context) ([]part, error) {
+		return []part{optionalPart("bucket", current), treePart("program", program)}, nil
+	})
+}
 
 // Everything returns the tree of all data that a user owns or that others share with the user, with
 // a text file that says what is left out. tr gives the names of the top-level folders, by which
@@ -140,9 +151,12 @@ func (p person) buckets(ofServices bool) folder {
 		for _, b := range list {
 			if b.IsService == ofServices && b.DeletedAt.IsZero() {
 				current := bucketTree{p.Buckets, b, catalog.ObjectPrefix}
-				parts = append(parts, part{name: b.Name, tree: func() (Tree, error) { return current, nil }},
+				parts = append(parts, treePart(b.Name, current),
 					part{name: b.Name + " (metadata).jsonl", open: current.openMetadata},
 					optionalPart(p.tr.Translate("export.aside", "name", b.Name), bucketTree{p.Buckets, b, catalog.SetAsidePrefix}))
+				if program, isHosted := p.Programs.tree(b.Name); isHosted {
+					parts = append(parts, treePart(p.tr.Translate("export.program", "name", b.Name), program))
+				}
 			}
 		}
 		return parts, err
@@ -183,6 +197,10 @@ type part struct {
 	tree        func() (Tree, error)
 	open        func(context.Context) (io.ReadCloser, int64, error)
 	omitIfEmpty bool
+}
+
+func treePart(name string, t Tree) part {
+	return part{name: name, tree: func() (Tree, error) { return t, nil }}
 }
 
 func optionalPart(name string, t Tree) part {

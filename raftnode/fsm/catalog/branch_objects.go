@@ -108,7 +108,8 @@ func isEmpty[T any](seq iter.Seq[T]) bool {
 // mergeObjects merges the S3 objects key by key, or as a whole in the bucket of a service. The
 // objects in the source's history, and those that it has set aside, are set aside in the target.
 func (b *branchDiff) mergeObjects() {
-	b.mergeImages()
+	b.addMissingObjects(ProgramImagePrefix)
+	b.addMissingObjects(ProgramUnsavedPrefix)
 	if b.source.HasProgramObjects() || b.source.readMeta().HasHadLease || b.target.readMeta().HasHadLease {
 		// mutant: drop the database of a service in a merge
 		b.mergeServiceObjects()

@@ -14,6 +14,9 @@ const (
 	// ProgramImagePrefix begins the names of the parts of container images. A name determines its
 	// content, so a merge keeps the objects of both sides.
 	ProgramImagePrefix = ProgramPrefix + "image/"
+	// ProgramUnsavedPrefix begins the names of changes that a box has stored without the lease. They
+	// are merged like images, so that storing one cannot decide or interrupt a merge.
+	ProgramUnsavedPrefix = ProgramPrefix + "snapshots/aside/"
 	// ProgramAsidePrefix begins the names of the data that lost in a merge. HOUSE/DATE/ follows, and
 	// then the former name without ProgramPrefix. These objects expire after 30 days.
 	ProgramAsidePrefix = ProgramPrefix + "aside/"
@@ -39,17 +42,17 @@ func (o *ObjectOp) namesProgramObject() bool {
 func (v View) dataObjects(yield func(Object) bool) {
 	for _, prefix := range []string{ObjectPrefix, ProgramPrefix} {
 		for o := range v.objectsWithPrefix(prefix) {
-			if !isSetAside(o.Name) && !strings.HasPrefix(o.Name, ProgramImagePrefix) && !yield(o) {
+			if !isSetAside(o.Name) && !strings.HasPrefix(o.Name, ProgramImagePrefix) && !strings.HasPrefix(o.Name, ProgramUnsavedPrefix) && !yield(o) {
 				return
 			}
 		}
 	}
 }
 
-// mergeImages stores the parts of images that only the source has. That includes those which the
-// target has deleted, because the merged settings may name them.
-func (b *branchDiff) mergeImages() {
-	for o := range b.source.objectsWithPrefix(ProgramImagePrefix) {
+// addMissingObjects stores the objects with a prefix that only the source has. That includes those
+// which the target has deleted, because the merged settings may name an old image.
+func (b *branchDiff) addMissingObjects(prefix string) {
+	for o := range b.source.objectsWithPrefix(prefix) {
 		if b.isStopped {
 			return
 		}

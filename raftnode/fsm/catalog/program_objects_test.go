@@ -38,6 +38,8 @@ func TestMerges_KeepOneHistoryOfProgramAndAllImages(t *testing.T) {
 		want         map[string]string
 	}{
 		"only the source ran": {func(mergeSide) {}, map[string]string{"2": "common", "3": "source", "4": "source"}},
+		"the target stored unsaved changes": {func(s mergeSide) { s.putProgramObjects("snapshots/aside/1", "target") },
+			map[string]string{"2": "common", "3": "source", "4": "source", "snapshots/aside/1": "target"}},
 		"both ran": {func(s mergeSide) { s.putProgramObjects("3", "target") },
 			map[string]string{"1": "common", "2": "common", "3": "target", "aside/2": "common", "aside/3": "source", "aside/4": "source"}},
 		"the target wrote to the bucket": {func(s mergeSide) { s.do(putObject("media", "target")) },

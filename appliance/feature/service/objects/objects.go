@@ -22,6 +22,10 @@ const Author ident.AccountID = ""
 // prefix "aside/" is reserved.
 const ImagePrefix = "image/"
 
+// UnsavedPrefix must begin the name of every other object that is written without the lease. A merge
+// treats these objects like the parts of images.
+const UnsavedPrefix = "snapshots/aside/"
+
 // MaxMetaSize is the maximum size of an object's metadata, in bytes.
 const MaxMetaSize = 60 << 10
 

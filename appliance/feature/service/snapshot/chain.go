@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/feature/service/objects"
 	"redhen/provision/wire"
 )
 
@@ -20,7 +21,7 @@ const (
 	deltaPrefix = "snapshots/delta/"
 	copyPrefix  = "snapshots/copy/"
 	basePrefix  = "snapshots/base/"
-	asidePrefix = "snapshots/aside/"
+	asidePrefix = objects.UnsavedPrefix
 )
 
 // metadata is stored with an object, and is known without opening the object.
