@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -23,6 +24,9 @@ import (
 	"redhen/appliance/system/wifisetup"
 	"redhen/images/layout"
 	"redhen/provision/bootconfig"
+	"redhen/provision/p2p/netaddr"
+	"redhen/provision/slots"
+	"redhen/provision/stall"
 )
 
 // machine holds the parts of a box that work without its storage, its key and its circle: the
@@ -134,13 +138,17 @@ func (m *machine) serveWithHeaderLimit(ctx context.Context, l net.Listener, h ht
 	requestCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel() // cancels requests that outlast shutdownGracePeriod
 	srv := &http.Server{
-		Handler:           drain.Handler(m.memoryBudget.Handler(m.detectProxy(h))),
+		Handler:           stall.Handler(drain.Handler(m.memoryBudget.Handler(m.detectProxy(identifyVisitor(h))))),
+		HTTP2:             &http.HTTP2Config{WriteByteTimeout: stall.Timeout},
 		ReadHeaderTimeout: readHeaderTimeout,
 		IdleTimeout:       httpIdleTimeout,
 		MaxHeaderBytes:    headerLimit,
 		BaseContext:       func(net.Listener) context.Context { return requestCtx },
 		ConnContext:       contextWithRemoteAddr,
 		ErrorLog:          slog.NewLogLogger(m.log.Handler(), slog.LevelDebug),
+	}
+	if _, isSocket := l.Addr().(*net.UnixAddr); isSocket { // a local command may pause, as in a pager
+		srv.Handler = drain.Handler(m.memoryBudget.Handler(m.detectProxy(h)))
 	}
 	failed := make(chan error, 1)
 	go func() { failed <- srv.Serve(l) }() // returns after Shutdown or Close
@@ -159,6 +167,20 @@ func (m *machine) serveWithHeaderLimit(ctx context.Context, l net.Listener, h ht
 		return fmt.Errorf("serve %s: %w", l.Addr(), err)
 	}
 	return nil
+}
+
+// identifyVisitor counts a request towards the shares of its address until it authenticates. Behind
+// a reverse proxy, that is the address which the proxy has added. A client on a private network can
+// forge the header, but gains only what a flood from many addresses gets.
+func identifyVisitor(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		from, _ := netip.ParseAddrPort(r.RemoteAddr) // unknown addresses count as one visitor
+		addr, hops := from.Addr().Unmap(), strings.Join(r.Header.Values("X-Forwarded-For"), ",")
+		if named, err := netip.ParseAddr(strings.TrimSpace(hops[strings.LastIndex(hops, ",")+1:])); err == nil && !netaddr.IsPublic(addr) {
+			addr = named
+		}
+		next.ServeHTTP(w, r.WithContext(slots.NewContext(r.Context(), slots.Anonymous(addr))))
+	})
 }
 
 // detectProxy applies [account.DetectProxy], except to the clients of the setup hotspot. They are
@@ -183,6 +205,7 @@ func contextWithRemoteAddr(ctx context.Context, c net.Conn) context.Context {
 	if _, isSocket := c.LocalAddr().(*net.UnixAddr); isSocket {
 		return ctx
 	}
+	stall.LimitUnsentBytes(c)
 	from, _ := netip.ParseAddrPort(c.RemoteAddr().String()) // an unknown address is not at home
 	return account.WithSourceAddr(ctx, from.Addr().Unmap())
 }

@@ -30,6 +30,7 @@ import (
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/lru"
+	"redhen/provision/slots"
 	"redhen/provision/text/translit"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -125,7 +126,7 @@ type Config struct {
 type Authenticator struct {
 	cfg                     Config
 	throttler               *throttle.Throttler
-	untrustedHashQueueSlots chan struct{} // the slots of the hash queue that unknown internet clients may use
+	untrustedHashQueueSlots *slots.Pool // the slots of the hash queue that unknown internet clients may use
 	guessResults            *passwordGuessCache
 	usedCodesAndTickets     *replayGuard // one-time login codes and single-use tickets that were already redeemed on this box
 	collectedLoginFlows     *replayGuard // app logins (see LoginFlow) whose app has already fetched its password from this box
@@ -156,7 +157,7 @@ func New(cfg Config) (*Authenticator, error) {
 		cfg.SessionRevocations = revocation.Open(revocation.Config{})
 	}
 	a := &Authenticator{
-		cfg: cfg, throttler: throttle.New(throttle.Config{KnownAddrsFile: cfg.KnownLoginAddrsFile, Now: cfg.Now, Logger: cfg.Logger}), untrustedHashQueueSlots: make(chan struct{}, maxQueuedHashes/2),
+		cfg: cfg, throttler: throttle.New(throttle.Config{KnownAddrsFile: cfg.KnownLoginAddrsFile, Now: cfg.Now, Logger: cfg.Logger}), untrustedHashQueueSlots: slots.NewPool(maxQueuedHashes*2/3, 0, 0),
 		nameSpellingCache: lru.New[string, nameSpellings](maxCachedSpellings),
 		guessResults:      newPasswordGuessCache(cfg.Now), usedCodesAndTickets: newReplayGuard(cfg.CircleTime), collectedLoginFlows: newReplayGuard(cfg.CircleTime), dummyPasswordRecord: cfg.PasswordHasher.newDummyRecord(),
 	}
@@ -198,9 +199,13 @@ func (a *Authenticator) CheckPassword(ctx context.Context, name, password string
 			}
 		}
 		notifyAppPasswordObserver(ctx, user, func(r appPasswordRecord) bool { return r.PasswordHash == hashAppPassword(secret) })
+		slots.SetUser(ctx, user.ID)
 		return user.ID, nil
 	}
 	user, err := a.authenticate(ctx, name, password, preferOriginalLoginNameOwner)
+	if err == nil {
+		slots.SetUser(ctx, user.ID)
+	}
 	return user.ID, err
 }
 
@@ -290,15 +295,15 @@ func (a *Authenticator) verifyPasswordGuess(ctx context.Context, key [32]byte, a
 
 // checkAgainstPasswordRecord checks a password against record, a stored password hash. An empty
 // record never matches but takes the same time. Untrusted callers, which are internet clients that
-// have never logged in to the account, may use only half of the hash queue.
+// have never logged in to the account, may use only half of the hash queue, and one
+// address only half of that.
 func (a *Authenticator) checkAgainstPasswordRecord(ctx context.Context, untrusted bool, record []byte, password string) (bool, error) {
 	if untrusted {
-		select {
-		case a.untrustedHashQueueSlots <- struct{}{}:
-			defer func() { <-a.untrustedHashQueueSlots }()
-		default:
+		release, ok := a.untrustedHashQueueSlots.TryAcquire(slots.Anonymous(sourceFromContext(ctx).addr))
+		if !ok {
 			return false, ErrHasherBusy
 		}
+		defer release()
 	}
 	if len(record) == 0 {
 		record = a.dummyPasswordRecord

@@ -1,4 +1,4 @@
-// Package slots limits how many connections or requests each client has at a time.
+// Package slots limits how many connections, requests or bytes each client has at a time.
 package slots
 
 import "sync"

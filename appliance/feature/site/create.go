@@ -84,6 +84,9 @@ func NameForTitle(title string) string {
 // "Zoë's Eggs" yields zoes-eggs.
 func (s Sites) AvailableNameForTitle(title string) (name string, err error) {
 	first := NameForTitle(title)
+	if IsNameReserved(first) {
+		first = strings.TrimRight(first, "-0123456789") + "-site"
+	}
 	err = s.CircleState.ViewCircleState(func(v circlestate.View) error {
 		name = first
 		for n := 2; IsNameUnavailable(v, name); n++ {
@@ -99,7 +102,18 @@ func (s Sites) AvailableNameForTitle(title string) (name string, err error) {
 func IsNameUnavailable(v circlestate.View, name string) bool {
 	_, accountExists := v.AccountByName(name)
 	_, spaceExists := v.SpaceByName(name)
-	return accountExists || spaceExists || isHouseLabel(v, name) || circlestate.CheckSiteName(name) != nil || account.CheckLoginName(name) != nil
+	return accountExists || spaceExists || IsNameReserved(name) || isHouseLabel(v, name) || circlestate.CheckSiteName(name) != nil || account.CheckLoginName(name) != nil
+}
+
+// reservedNames could pass for the circle's own pages in a host name or after "/~".
+var reservedNames = strings.Fields(`account accounts admin anmelden anmeldung auth authorize invite keeper
+	keepers konto login logon logout oauth oidc openid passkey passkeys password passwort recovery redhen
+	settings setup signin signon signout signup sso verify`)
+
+// IsNameReserved reports whether no new site or service may have a name, because it resembles one
+// of the circle's own pages. Hyphens and a number at the end make no difference.
+func IsNameReserved(name string) bool {
+	return slices.Contains(reservedNames, strings.TrimRight(strings.ReplaceAll(name, "-", ""), "0123456789"))
 }
 
 // isHouseLabel reports whether name is reserved as the DNS label of a house under the circle's

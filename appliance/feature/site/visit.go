@@ -26,6 +26,9 @@ type Visit struct {
 	// display name. Both are empty for all other visitors.
 	UserID      ident.AccountID
 	DisplayName string
+	// IsStillAllowed reports whether a new request with the same credentials would be admitted. A
+	// server calls it repeatedly during a long response, also concurrently with other requests.
+	IsStillAllowed func() bool
 	// LoginURL is the URL at which a user of the circle logs in to the site and is then redirected
 	// back.
 	LoginURL string

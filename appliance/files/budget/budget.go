@@ -2,7 +2,7 @@
 //
 // A request reserves the memory that it may need before allocating it, and keeps the reservation
 // until the response has been sent. When the budget is exhausted, a request waits briefly and is
-// then rejected.
+// then rejected. Each client gets only its share, as [slots.Pool] describes.
 package budget
 
 import (
@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/semaphore"
+	"redhen/provision/slots"
 )
 
 // TotalBytes is the memory budget of a box in bytes. It leaves enough memory for everything else on
@@ -28,6 +28,7 @@ const (
 	maxSmallReservationBytes = 1 << 20
 
 	reserveTimeout = 10 * time.Second
+	maxWaiting     = 256 // for each pool
 )
 
 var (
@@ -38,11 +39,11 @@ var (
 )
 
 // Budget is a memory budget that all frontends of a box share. It is safe for concurrent use.
-type Budget struct{ largeReservationPool, smallReservationPool *semaphore.Weighted }
+type Budget struct{ largeReservationPool, smallReservationPool *slots.Pool }
 
 // New returns a budget with nothing reserved.
 func New() *Budget {
-	return &Budget{semaphore.NewWeighted(largePoolBytes), semaphore.NewWeighted(smallPoolBytes)}
+	return &Budget{slots.NewPool(largePoolBytes, maxWaiting, reserveTimeout), slots.NewPool(smallPoolBytes, maxWaiting, reserveTimeout)}
 }
 
 // reservation is the memory that one request has reserved.
@@ -51,6 +52,7 @@ type reservation struct {
 
 	mu          sync.Mutex // guards the fields below
 	size        int64
+	release     func()
 	requestDone bool
 }
 
@@ -60,7 +62,7 @@ type reservationKey struct{}
 // request ends.
 func (b *Budget) Handler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		held := &reservation{budget: b}
+		held := &reservation{budget: b, release: func() {}}
 		defer func() {
 			held.mu.Lock()
 			defer held.mu.Unlock()
@@ -71,16 +73,11 @@ func (b *Budget) Handler(next http.Handler) http.Handler {
 	})
 }
 
-func (r *reservation) poolFor(size int64) *semaphore.Weighted {
+func (r *reservation) poolFor(size int64) *slots.Pool {
 	if size <= maxSmallReservationBytes {
 		return r.budget.smallReservationPool
 	}
 	return r.budget.largeReservationPool
-}
-
-func (r *reservation) release() {
-	r.poolFor(r.size).Release(r.size)
-	r.size = 0
 }
 
 // Reserve raises the reservation of the request to size bytes. Reservations do not add up, because
@@ -97,12 +94,12 @@ func Reserve(ctx context.Context, size int64) error {
 		return nil
 	}
 	r.release() // release first, so that two requests cannot deadlock while each holds part of the pool
-	wait, cancel := context.WithTimeout(ctx, reserveTimeout)
-	defer cancel()
-	if r.poolFor(size).Acquire(wait, size) != nil {
+	r.size = 0
+	release, err := r.poolFor(size).Acquire(ctx, size)
+	if err != nil {
 		return errors.Join(ErrExhausted, ctx.Err())
 	}
-	r.size = size
+	r.size, r.release = size, release
 	return nil
 }
 

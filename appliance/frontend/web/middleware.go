@@ -12,6 +12,7 @@ import (
 	"redhen/appliance/frontend/web/user/connectui"
 	"redhen/appliance/frontend/web/user/guestui"
 	"redhen/appliance/frontend/web/user/photosui"
+	"redhen/provision/slots"
 )
 
 // contentSecurityPolicy allows pages to load resources from their own origin only.
@@ -60,6 +61,7 @@ func setSecurityHeaders(h http.Header) {
 // false if nobody is logged in.
 func (s *Server) authenticate(q *page.Request) (ok bool) {
 	if q.UserSession, ok = s.sessionFromCookie(q); ok {
+		slots.SetUser(q.R.Context(), q.UserSession.Account)
 		q.R = q.R.WithContext(account.WithSession(q.R.Context(), q.UserSession.Account))
 		q.SetLanguage(s.cfg.LanguagePrefs.PreferredTranslator(q.R.Context(), q.UserSession.Account))
 		s.recordUserActivity(q)
