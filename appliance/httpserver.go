@@ -100,7 +100,7 @@ func (a *Appliance) openFrontends() (err error) {
 	a.openSharedServices()
 	a.openActivityFeed()
 	a.nextcloudHandler = a.newNextcloudHandler()
-	a.s3Handler = s3.NewHandler(s3.Config{Node: a.raftNode, Buckets: a.Buckets(), IsOwnHost: a.isOwnHost, Logger: a.log})
+	a.s3Handler = s3.NewHandler(s3.Config{Node: a.raftNode, Buckets: a.Buckets(), IsOwnHost: a.isOwnHost, ThrottleVisitor: a.gateway.VisitorBandwidthShaper.Throttle, Logger: a.log})
 	a.serviceHost = a.newServiceHost()
 	a.claimGuard = web.NewClaimPolicy("", a.codelessClaimWindow(), nil).WithAltCode(a.isValidClaimCode)
 	a.openFeatures()

@@ -38,7 +38,7 @@ func (a *Appliance) newSiteGate(renderer *render.Renderer) *access.Gate {
 	return access.New(access.Config{
 		Sites: a.Sites().WithServices(), SiteServer: a.gateway.VisitorBandwidthShaper.WrapSiteServer(a.serviceHost.WrapSiteServer(server)), TicketIssuer: a.authenticator, ShareLinks: a.shareLinks, LanguagePrefs: a.languagePrefs, Logger: a.log,
 		IsCircleHost: func(host string) bool { return a.webServer.IsOwnHost(host) }, CircleHosts: a.gateway.DomainManager.HostNames, SiteForHost: a.gateway.SiteHosts.SiteNameForHost, SiteHosts: a.gateway.SiteHosts.HostsForSite,
-		OriginForHost: a.gateway.OriginForHost,
+		OriginForHost: a.gateway.OriginForHost, IsOutsideCircleNames: a.gateway.IsOutsideCircleNames,
 	})
 }
 

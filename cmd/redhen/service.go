@@ -52,7 +52,7 @@ func managerCommand(use, short string, run func(ctx context.Context, as string, 
 
 func (a *app) serviceListCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List the services and their runners", Args: cobra.NoArgs}
-	as := cmd.Flags().String("as", "", "list only the services that this user manages")
+	as := cmd.Flags().String("as", "", "list only the services that this user manages, or all for a keeper")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return printResponse(cmd.Context(), a, api.ListServices, api.UserRequest{As: *as}, func(w io.Writer, list []service.Overview) {
 			if len(list) == 0 {

@@ -146,8 +146,11 @@ func (w *writer) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	if w.isHijacked = err == nil; err != nil {
 		return nil, nil, err
 	}
-	return conn{c, newWatchdog(Timeout, c.SetDeadline)}, buffer, nil
+	return WatchWrites(c), buffer, nil
 }
+
+// WatchWrites returns a connection that fails if a write stalls.
+func WatchWrites(c net.Conn) net.Conn { return conn{c, newWatchdog(Timeout, c.SetDeadline)} }
 
 type conn struct {
 	net.Conn

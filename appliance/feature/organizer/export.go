@@ -11,6 +11,7 @@ import (
 
 	"redhen/appliance/feature/organizer/contentline"
 	"redhen/appliance/feature/organizer/ical"
+	"redhen/appliance/files/budget"
 	"redhen/appliance/files/space"
 )
 
@@ -73,7 +74,7 @@ func (e *Export) writeCalendar(ctx context.Context, w io.Writer) error {
 		if joiner.Scan(item); joiner.MemorySize() > maxExportZoneBytes {
 			return space.ErrLimitExceeded
 		}
-		return nil
+		return budget.Reserve(ctx, int64(joiner.MemorySize()))
 	})
 	if err != nil {
 		return err

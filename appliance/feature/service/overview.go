@@ -11,6 +11,7 @@ import (
 	"redhen/appliance/feature/site/hostnames"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
+	"redhen/provision/roster"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -28,6 +29,8 @@ type Overview struct {
 	Domains         []DomainStatus `json:"domains,omitempty"`
 	Runners         []RunnerStatus `json:"runners,omitempty"`
 	RemovedAt       time.Time      `json:"removed_at,omitzero"` // set for a removed service
+	// IsReadOnly marks a service in the list of a keeper who does not manage it.
+	IsReadOnly bool `json:"read_only,omitempty"`
 }
 
 // IsDown reports whether the service has a runner token, but no reachable program that is listening.
@@ -73,23 +76,35 @@ type Console struct {
 // maxConcurrentOverviews limits the number of services about which other boxes are asked at once.
 const maxConcurrentOverviews = 8
 
-// Overviews describes the services that the user manages, or all services if user is empty.
+// Overviews describes the services that the user manages, or all services if user is empty or a
+// keeper.
 func (c Console) Overviews(ctx context.Context, user ident.AccountID) ([]Overview, error) {
 	services, err := c.List()
 	if err != nil {
 		return nil, err
 	}
-	services = slices.DeleteFunc(services, func(s Service) bool { return user != "" && !s.HasEditor(user) })
+	if user != "" && !c.isKeeper(user) {
+		services = slices.DeleteFunc(services, func(s Service) bool { return !s.HasEditor(user) })
+	}
 	list := make([]Overview, len(services))
 	var group errgroup.Group
 	group.SetLimit(maxConcurrentOverviews)
 	for i, s := range services {
 		group.Go(func() (err error) {
 			list[i], err = c.Overview(ctx, s)
+			list[i].IsReadOnly = user != "" && !s.HasEditor(user)
 			return err
 		})
 	}
 	return list, group.Wait()
+}
+
+func (c Console) isKeeper(user ident.AccountID) (is bool) {
+	_ = c.sites.CircleState.ViewCircleState(func(v circlestate.View) error { // on error, the user is no keeper
+		is = slices.ContainsFunc(v.Roster().ActiveBoxes(), func(b roster.Box) bool { return b.KeeperID == user })
+		return nil
+	})
+	return is
 }
 
 // Overview describes one service in the language of ctx.

@@ -3,7 +3,8 @@ package api
 import "redhen/appliance/feature/service"
 
 var (
-	// ListServices lists the services that a user manages, or all services if no user is named.
+	// ListServices lists the services that a user manages, or all services for a keeper or if no
+	// user is named.
 	ListServices = Op[UserRequest, []service.Overview]{Route: "GET /v1/services", Access: User}
 	// CreateService creates a service.
 	CreateService = Op[CreateServiceRequest, service.Overview]{Route: "POST /v1/services/{service}", Access: User}

@@ -3,8 +3,10 @@ package gateway
 import (
 	"net/http"
 	"slices"
+	"strings"
 
 	"redhen/appliance/account"
+	"redhen/appliance/public/domain"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -23,6 +25,14 @@ func (g *Gateway) RelyingParty(r *http.Request) (party account.RelyingParty, ok 
 		}
 	}
 	return party, true
+}
+
+// IsOutsideCircleNames reports whether host is neither a current or former public name nor below
+// one. It returns false if the names are unknown.
+func (g *Gateway) IsOutsideCircleNames(host string) bool { return g.publicNames().excludes(host) }
+
+func (names nameList) excludes(host string) bool {
+	return len(names) > 0 && !slices.ContainsFunc(names, func(s domain.Settings) bool { return strings.HasSuffix("."+host, "."+s.Domain) })
 }
 
 // NeedsNewPasskey reports whether an account has passkeys, but created all of them before the circle

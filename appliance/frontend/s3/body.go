@@ -166,7 +166,7 @@ func (q *request) storeContent(body *verifiedBody, m metadata) (catalog.Object, 
 	if size >= 0 {
 		memory = min(memory, 6*size+manifest.MaxInlineSize) // the buffers of a small upload grow in steps
 	}
-	if err := budget.Reserve(q.ctx, memory); err != nil {
+	if err := q.reserveTransfer(memory, false); err != nil {
 		return catalog.Object{}, err
 	}
 	content, err := q.store.space.UploadObject(q.ctx, body, size)

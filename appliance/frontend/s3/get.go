@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 
-	"redhen/appliance/files/budget"
 	"redhen/appliance/frontend/s3/s3error"
 	"redhen/raftnode/fsm/catalog"
 )
@@ -111,10 +110,8 @@ func (q *request) getObject() error {
 }
 
 func (q *request) sendContent(o catalog.Object, selected selection) error {
-	if len(o.Content.Chunks) > 0 {
-		if err := budget.Reserve(q.ctx, downloadMemory); err != nil {
-			return err
-		}
+	if err := q.reserveTransfer(int64(min(len(o.Content.Chunks), 1))*downloadMemory, true); err != nil {
+		return err
 	}
 	content := q.store.space.Open(q.ctx, o.Content)
 	defer content.Close()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"os"
 	"sync"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"redhen/appliance/files/integrity"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/s3/s3error"
+	"redhen/provision/stall"
 	"redhen/raftnode"
 	"redhen/raftnode/storage/chunk"
 	"redhen/raftnode/storage/manifest"
@@ -25,36 +27,25 @@ const (
 	nullVersionID = "null" // the version of every object in a bucket without versioning
 
 	keepAliveInterval = 10 * time.Second
-	// idleTimeout is how long a client may stall a transfer, and thereby hold its memory.
-	idleTimeout = time.Minute
 )
 
-// client transfers the bodies of a request and its response, and fails if the client stalls. It
-// ignores errors from setting deadlines, which not every ResponseWriter supports.
+// client transfers the bodies of a request and its response. The server fails both if they stall.
 type client struct{ *request }
 
 // Read reads from the request body. All errors except io.EOF are S3 errors.
 func (c client) Read(p []byte) (int, error) {
-	controller, deadline := http.NewResponseController(c.w), time.Now().Add(idleTimeout)
-	controller.SetReadDeadline(deadline)
 	n, err := c.r.Body.Read(p)
 	switch {
 	case err == nil || err == io.EOF:
-		controller.SetReadDeadline(time.Time{})
 		return n, err
-	case time.Now().Before(deadline):
-		return n, errIncompleteBody
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return n, s3error.RequestTimeout.Withf("The client sent nothing for %v.", stall.Timeout)
 	}
-	return n, s3error.RequestTimeout.Withf("The client sent nothing for %v.", idleTimeout)
+	return n, errIncompleteBody
 }
 
 // Write writes to the response body.
-func (c client) Write(p []byte) (int, error) {
-	controller := http.NewResponseController(c.w)
-	controller.SetWriteDeadline(time.Now().Add(idleTimeout))
-	defer controller.SetWriteDeadline(time.Time{})
-	return c.w.Write(p)
-}
+func (c client) Write(p []byte) (int, error) { return c.w.Write(p) }
 
 // beginXML sends the status and the XML declaration, unless they have been sent.
 func (q *request) beginXML(status int) {

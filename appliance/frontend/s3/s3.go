@@ -22,14 +22,17 @@ import (
 	"redhen/raftnode"
 )
 
-// Config holds the dependencies of a [Handler]. All fields except IsOwnHost are required.
+// Config holds the dependencies of a [Handler]. All fields except IsOwnHost and ThrottleVisitor are
+// required.
 type Config struct {
 	Node    *raftnode.Node
 	Buckets bucket.Buckets
 	// IsOwnHost reports whether a host name is an IP address or a name of this box or its circle.
 	// If it is nil, all requests are path-style.
 	IsOwnHost func(host string) bool
-	Logger    *slog.Logger
+	// ThrottleVisitor limits the rate of a download by an anonymous visitor, or refuses it.
+	ThrottleVisitor func(w http.ResponseWriter, r *http.Request, checkAllowed func() error) (http.ResponseWriter, error)
+	Logger          *slog.Logger
 }
 
 // Handler answers S3 requests. It must not be mounted on an [http.ServeMux], which would redirect
@@ -122,6 +125,7 @@ func (q *request) authenticate() (err error) {
 	if q.accessKey.IsExposed && !q.isFromHomeNetwork() {
 		return s3error.AccessDenied.Withf("A stolen box knows this access key, so it works only on a home network. Create a new key.")
 	}
+	q.identifyUser()
 	return nil
 }
 

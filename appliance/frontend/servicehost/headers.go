@@ -1,13 +1,13 @@
 package servicehost
 
 import (
-	"maps"
 	"net/http"
 	"net/http/httputil"
 	"slices"
 	"strings"
 
 	"redhen/appliance/feature/site"
+	"redhen/provision/slots"
 )
 
 // setTarget completes the URL for a transport that has only one destination. It restores the query,
@@ -22,13 +22,12 @@ func isSandboxed(v site.Visit) bool { return v.BasePath != "/" }
 
 // rewriteRequest removes redhen's cookies, and replaces the headers that programs trust a reverse
 // proxy to set.
-func rewriteRequest(p *httputil.ProxyRequest, v site.Visit) {
+func rewriteRequest(p *httputil.ProxyRequest, v site.Visit, user Identity) {
 	setTarget(p)
 	h := p.Out.Header
-	maps.DeleteFunc(h, func(name string, _ []string) bool {
-		name = strings.ToLower(strings.ReplaceAll(name, "_", "-")) // CGI treats both characters alike
-		return strings.HasPrefix(name, "x-forwarded-") || name == "x-real-ip"
-	})
+	removeHeaders(h, "x-forwarded-", "x-real-ip")
+	removeIdentity(p.Out)
+	setIdentity(h, user, slots.FromContext(p.In.Context()))
 	if !strings.EqualFold(h.Get("Upgrade"), "websocket") { // after h2c, requests would bypass this function
 		h.Del("Upgrade")
 		h.Del("Connection")

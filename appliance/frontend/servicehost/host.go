@@ -27,14 +27,15 @@ import (
 	"redhen/appliance/public/peerhttp"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
+	"redhen/provision/slots"
 )
 
 const (
-	// MaxRunners limits the runners that are connected to one box.
+	// MaxRunners limits the runners that are connected to one box. One service may have half.
 	MaxRunners = 16
 	// MaxRequests limits the visitors' requests, including open WebSockets, that a box passes to
 	// its own runners at once.
-	MaxRequests = 128
+	MaxRequests = 192
 	// MaxForwardedRequests limits those that it passes to other boxes. Each takes a stream of a
 	// connection that replication also uses.
 	MaxForwardedRequests = 64
@@ -68,6 +69,8 @@ type Config struct {
 	Issuer       func() string
 	// CheckPublicName returns an error while the box cannot tell what the public name is.
 	CheckPublicName func() error
+	// Identify returns what a service is told about a user.
+	Identify func(service.Service, ident.AccountID) (Identity, error)
 	// Throttle waits until n more bytes for a visitor may use this house's uplink.
 	Throttle func(ctx context.Context, visitor netip.Addr, n int) error
 	Logger   *slog.Logger
@@ -78,7 +81,7 @@ type Host struct {
 	cfg                        Config
 	box                        ident.BoxID
 	runnerSlots                *semaphore.Weighted
-	localSlots, forwardedSlots *semaphore.Weighted
+	localSlots, forwardedSlots *slots.Pool
 
 	mu      sync.Mutex
 	runners []*connectedRunner // the most recent connection first
@@ -88,7 +91,7 @@ type Host struct {
 func New(cfg Config) *Host {
 	h := &Host{
 		cfg: cfg, box: cfg.BoxKey.BoxID(), runnerSlots: semaphore.NewWeighted(MaxRunners),
-		localSlots: semaphore.NewWeighted(MaxRequests), forwardedSlots: semaphore.NewWeighted(MaxForwardedRequests),
+		localSlots: slots.NewPool(MaxRequests, maxWaitingRequests, slotTimeout), forwardedSlots: slots.NewPool(MaxForwardedRequests, maxWaitingRequests, slotTimeout),
 	}
 	peerhttp.Handle(cfg.Network, visitorEndpoint, http.HandlerFunc(h.serveForwardedVisitor))
 	peerhttp.Handle(cfg.Network, controlEndpoint, http.HandlerFunc(h.serveControl))
@@ -130,7 +133,7 @@ func (h *Host) admit(c tunnel.Credentials) (*connectedRunner, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !h.runnerSlots.TryAcquire(1) {
+	if len(h.localRunners(s.ID)) >= MaxRunners/2 || !h.runnerSlots.TryAcquire(1) {
 		return nil, errTooManyRunners
 	}
 	agent := h.newAgent(s.ID, token.ID, token.Owner)

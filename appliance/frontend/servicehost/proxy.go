@@ -10,14 +10,14 @@ import (
 	"net/netip"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"redhen/appliance/feature/service"
 	"redhen/appliance/feature/service/lease"
 	"redhen/appliance/feature/site"
 	"redhen/appliance/i18n"
 	"redhen/appliance/public/peerhttp"
 	"redhen/provision/ident"
+	"redhen/provision/sleep"
+	"redhen/provision/slots"
 )
 
 const (
@@ -26,7 +26,10 @@ const (
 	visitorEndpoint = "service-visitor"
 	serviceHeader   = "Redhen-Service"
 
-	slotTimeout = 10 * time.Second
+	slotTimeout        = 10 * time.Second
+	maxWaitingRequests = 256
+	// accessCheckInterval is how often the visitor of an open request or WebSocket is checked again.
+	accessCheckInterval = 2 * time.Second
 )
 
 // WrapSiteServer returns a server that proxies the visitors of services, and passes those of other
@@ -58,19 +61,27 @@ func (h *Host) localProgram(id ident.ShardID) http.RoundTripper {
 }
 
 func (h *Host) serveVisitor(w http.ResponseWriter, r *http.Request, v site.Visit) {
-	transport, slots := h.localProgram(v.Site.ID), h.localSlots
+	user, err := h.identify(v)
+	if err != nil {
+		writeUnavailable(w, r)
+		return
+	}
+	ctx, end := context.WithCancel(r.Context())
+	defer end()
+	go endWhenDisallowed(ctx, v, end)
+	transport, pool := h.localProgram(v.Site.ID), h.localSlots
 	if transport == nil {
 		if tokens, err := h.cfg.Registry.Runners(service.Service{Site: v.Site}); err == nil && len(tokens) == 0 {
 			writeNoRunner(w, r)
 			return
 		}
 		if box, _ := lease.Holder(r.Context(), h.cfg.Bucket(v.Site.ID)); box != "" && box != h.box {
-			transport, slots = peerhttp.Transport(h.cfg.Network, box, visitorEndpoint), h.forwardedSlots
+			transport, pool = peerhttp.Transport(h.cfg.Network, box, visitorEndpoint), h.forwardedSlots
 		}
 	}
-	h.proxy(w, r, slots, &httputil.ReverseProxy{
+	h.proxy(w, r.WithContext(ctx), pool, &httputil.ReverseProxy{
 		Transport: transport,
-		Rewrite:   func(p *httputil.ProxyRequest) { rewriteRequest(p, v) },
+		Rewrite:   func(p *httputil.ProxyRequest) { rewriteRequest(p, v, user) },
 		ModifyResponse: func(resp *http.Response) error {
 			rewriteResponse(resp, v)
 			if resp.StatusCode == http.StatusSwitchingProtocols { // bypasses the rate limit of w
@@ -81,14 +92,25 @@ func (h *Host) serveVisitor(w http.ResponseWriter, r *http.Request, v site.Visit
 	})
 }
 
+// endWhenDisallowed calls end once the visitor has lost access. The box that has admitted a visitor
+// does this, and a box to which it has forwarded the request then sees the stream close.
+func endWhenDisallowed(ctx context.Context, v site.Visit, end func()) {
+	defer end()
+	for sleep.For(ctx, accessCheckInterval) == nil && v.IsStillAllowed() {
+	}
+}
+
 // serveForwardedVisitor never forwards a request again, so boxes that disagree about the holder
 // cannot form a loop.
 func (h *Host) serveForwardedVisitor(w http.ResponseWriter, r *http.Request) {
 	id, _ := ident.ParseShardID(r.Header.Get(serviceHeader)) // an invalid ID has no runner
-	h.proxy(w, r, h.localSlots, &httputil.ReverseProxy{
+	h.proxy(w, r.WithContext(slots.NewContext(r.Context(), forwardedClient(r.Header, id))), h.localSlots, &httputil.ReverseProxy{
 		Transport: h.localProgram(id),
 		Rewrite: func(p *httputil.ProxyRequest) {
 			setTarget(p)
+			if r.Header.Get(visitorHeader) == "" { // an older box lets a visitor's own headers through
+				removeIdentity(p.Out)
+			}
 			for _, name := range []string{"X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto"} {
 				p.Out.Header[name] = p.In.Header[name]
 			}
@@ -100,16 +122,26 @@ func (h *Host) serveForwardedVisitor(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// proxy serves a request with p as soon as one of the slots is free. It responds with 503 if p has
-// no transport or gets no response.
-func (h *Host) proxy(w http.ResponseWriter, r *http.Request, slots *semaphore.Weighted, p *httputil.ReverseProxy) {
-	wait, cancel := context.WithTimeout(r.Context(), slotTimeout)
-	defer cancel()
-	if p.Transport == nil || slots.Acquire(wait, 1) != nil {
+// acquire takes a slot for a request. A WebSocket does not wait, because others are unlikely to end.
+func acquire(pool *slots.Pool, r *http.Request) (release func(), ok bool) {
+	if r.Header.Get("Upgrade") != "" {
+		return pool.TryAcquire(slots.FromContext(r.Context()))
+	}
+	release, err := pool.Acquire(r.Context(), 1)
+	return release, err == nil
+}
+
+// proxy serves a request with p as soon as the visitor gets a slot. It responds with 503 if p has no
+// transport or gets no response.
+func (h *Host) proxy(w http.ResponseWriter, r *http.Request, pool *slots.Pool, p *httputil.ReverseProxy) {
+	release, ok := acquire(pool, r)
+	if ok {
+		defer release()
+	}
+	if !ok || p.Transport == nil {
 		writeUnavailable(w, r)
 		return
 	}
-	defer slots.Release(1)
 	p.Transport = finalResponseTransport{p.Transport, r.Context()}
 	p.ErrorLog = slog.NewLogLogger(h.cfg.Logger.Handler(), slog.LevelDebug)
 	p.ErrorHandler = func(w http.ResponseWriter, r *http.Request, err error) {

@@ -14,6 +14,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2papi"
+	"redhen/provision/stall"
 	"redhen/provision/wire"
 )
 
@@ -75,7 +76,7 @@ func (p *Proxy) forward(ctx context.Context, c net.Conn, from netip.AddrPort, h 
 		if p.cfg.OpenStream == nil {
 			continue
 		}
-		release, ok := p.limiter.acquireBoxConn(box, r.IsSite)
+		release, ok := p.limiter.acquireBoxConn(box, clientOf(from.Addr(), h.serverName, r))
 		if !ok {
 			continue
 		}
@@ -146,7 +147,8 @@ type halfCloser interface {
 }
 
 // copyBothWays copies data in both directions until both directions have ended, one of them fails,
-// or the connection is idle for too long.
+// or the connection is idle for too long. The serving box closes idle HTTP connections much earlier,
+// and a client that then stays, or that accepts nothing, is disconnected.
 func copyBothWays(client net.Conn, s p2papi.Stream, idle time.Duration) {
 	c, ok := client.(halfCloser)
 	if !ok {
@@ -155,10 +157,19 @@ func copyBothWays(client net.Conn, s p2papi.Stream, idle time.Duration) {
 	var wg sync.WaitGroup
 	abort := func() { s.Reset(); client.Close() }
 	wg.Go(func() { copyOneWay(s, c, idle, abort) })
-	copyOneWay(c, s, idle, abort)
+	copyOneWay(watchedClient{c, stall.WatchWrites(client)}, s, idle, abort)
+	defer time.AfterFunc(stall.Timeout, abort).Stop()
 	wg.Wait()
 	s.Close()
 }
+
+// watchedClient is a client's connection whose writes fail if they stall.
+type watchedClient struct {
+	halfCloser
+	watched io.Writer
+}
+
+func (c watchedClient) Write(b []byte) (int, error) { return c.watched.Write(b) }
 
 // fullCloseConn adapts a connection that cannot be half-closed. Its CloseWrite closes the whole
 // connection.

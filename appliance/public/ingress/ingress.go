@@ -22,6 +22,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2papi"
+	"redhen/provision/stall"
 )
 
 // ForwardProtocol is the stream protocol by which a proxy forwards a connection to the serving box.
@@ -33,7 +34,7 @@ type Limits struct {
 	MaxConnsPerSource int           // per IPv4 address or IPv6 /64; default 64
 	MaxConnsPerBox    int           // concurrent connections forwarded to any one other box; default 128
 	HelloTimeout      time.Duration // for receiving the ClientHello; default 5 seconds
-	IdleTimeout       time.Duration // time without traffic; default 5 minutes
+	IdleTimeout       time.Duration // time without traffic; default 24 hours, for quiet WebSockets
 }
 
 func (l *Limits) applyDefaults() {
@@ -49,7 +50,7 @@ func (l *Limits) applyDefaults() {
 		l.HelloTimeout = 5 * time.Second
 	}
 	if l.IdleTimeout == 0 {
-		l.IdleTimeout = 5 * time.Minute
+		l.IdleTimeout = 24 * time.Hour
 	}
 }
 
@@ -66,7 +67,7 @@ type Route struct {
 	NumPreferredBoxes int
 	// IsSite reports that the host name belongs to a website that the circle hosts. Visitors of
 	// websites may use only three quarters of the proxy's connection limit, which leaves the rest
-	// for the circle's own users.
+	// for the circle's own users. One website may use half.
 	IsSite bool
 }
 
@@ -196,7 +197,7 @@ func (p *Proxy) handleConn(ctx context.Context, c net.Conn, from netip.AddrPort)
 		return
 	}
 	if route.IsSite {
-		release, ok := p.limiter.acquireSiteConn()
+		release, ok := p.limiter.acquireSiteConn(clientOf(from.Addr(), h.serverName, route))
 		if !ok {
 			resetConn(c)
 			return
@@ -204,5 +205,6 @@ func (p *Proxy) handleConn(ctx context.Context, c net.Conn, from netip.AddrPort)
 		defer release()
 	}
 	c.SetDeadline(time.Time{})
+	stall.LimitUnsentBytes(c)
 	p.forward(ctx, c, from, h, route)
 }

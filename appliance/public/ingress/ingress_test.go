@@ -23,6 +23,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/ident/identtest"
 	"redhen/provision/p2p/p2papi"
+	"redhen/provision/slots"
 )
 
 const pageMarker = "the hens sleep in the barn"
@@ -320,10 +321,10 @@ func TestConnLimiter_EnforcesLimits(t *testing.T) {
 	if c.openConnCount != 10 {
 		t.Errorf("%d open, want 10", c.openConnCount)
 	}
-	if _, ok := c.acquireBoxConn("x", false); !ok {
+	if _, ok := c.acquireBoxConn("x", slots.Client{}); !ok {
 		t.Error("the first to a box was refused")
 	}
-	if _, ok := c.acquireBoxConn("x", false); ok {
+	if _, ok := c.acquireBoxConn("x", slots.Client{}); ok {
 		t.Error("a second to a box that takes one")
 	}
 }

@@ -28,11 +28,11 @@ type connLimiter struct {
 	limits            Limits
 	now               func() time.Time
 	onConnectionFlood func(FloodReport)
-	boxConns          slots.Counter[ident.BoxID]
+	siteConns         *slots.Pool
 
 	mu                 sync.Mutex // guards the fields below
 	openConnCount      int
-	siteConnCount      int // open connections that are for sites
+	boxConns           map[ident.BoxID]*slots.Pool // only boxes that have authenticated are ever in a route
 	stateByPrefix      map[netip.Prefix]*sourceState
 	refusalWindowStart time.Time // when counting of recentRefusalCount began
 	recentRefusalCount int
@@ -52,19 +52,10 @@ func newConnLimiter(cfg Config) *connLimiter {
 	if onFlood == nil {
 		onFlood = func(FloodReport) {}
 	}
-	return &connLimiter{limits: cfg.Limits, now: cfg.Now, onConnectionFlood: onFlood, stateByPrefix: map[netip.Prefix]*sourceState{}}
-}
-
-// sourcePrefix returns the prefix that identifies a client. That is the full address for IPv4, and
-// the /64 prefix that a household gets for IPv6.
-func sourcePrefix(a netip.Addr) netip.Prefix {
-	a = a.Unmap().WithZone("")
-	bits := 64
-	if a.Is4() {
-		bits = 32
+	return &connLimiter{
+		limits: cfg.Limits, now: cfg.Now, onConnectionFlood: onFlood, stateByPrefix: map[netip.Prefix]*sourceState{},
+		siteConns: slots.NewPool(cfg.Limits.MaxConns, 0, 0), boxConns: map[ident.BoxID]*slots.Pool{},
 	}
-	p, _ := a.Prefix(bits) // the zero Addr gives the zero Prefix
-	return p
 }
 
 // acquireConn reserves a slot for a new connection from the address, until release is called. It
@@ -72,7 +63,7 @@ func sourcePrefix(a netip.Addr) netip.Prefix {
 func (c *connLimiter) acquireConn(from netip.Addr) (release func(), ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	now, p := c.now(), sourcePrefix(from)
+	now, p := c.now(), slots.Network(from)
 	s := c.stateByPrefix[p]
 	if c.openConnCount >= c.limits.MaxConns || s != nil && (s.openConnCount >= c.limits.MaxConnsPerSource || s.isBlocked(now)) {
 		c.recordRefusal(now)
@@ -118,7 +109,7 @@ func (c *connLimiter) recordInvalidConn(from netip.Addr) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := c.now()
-	s := c.stateByPrefix[sourcePrefix(from)]
+	s := c.stateByPrefix[slots.Network(from)]
 	if s == nil {
 		return
 	}
@@ -144,33 +135,35 @@ func (c *connLimiter) recordRefusal(now time.Time) {
 	}
 }
 
-// siteConnLimit returns the share of a connection limit that visitors of hosted websites may use.
-// The remaining quarter is reserved for the circle's own users.
-func siteConnLimit(limit int) int { return limit - limit/4 }
+// clientOf returns whose shares a connection uses. A connection to the circle's own pages may be
+// that of a user, which TLS hides, so only the limit for its address applies to it.
+func clientOf(from netip.Addr, serverName string, r Route) (c slots.Client) {
+	if r.IsSite {
+		c = slots.Anonymous(from)
+		c.Target = serverName
+	}
+	return c
+}
 
 // acquireSiteConn reserves one of the slots for site visitors, until release is called.
-func (c *connLimiter) acquireSiteConn() (release func(), ok bool) {
+func (c *connLimiter) acquireSiteConn(client slots.Client) (release func(), ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.siteConnCount >= siteConnLimit(c.limits.MaxConns) {
+	if release, ok = c.siteConns.TryAcquire(client); !ok {
 		c.recordRefusal(c.now())
-		return nil, false
 	}
-	c.siteConnCount++
-	return func() {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.siteConnCount--
-	}, true
+	return release, ok
 }
 
 // acquireBoxConn reserves a slot for a connection that is forwarded to a box, until release is
 // called.
-func (c *connLimiter) acquireBoxConn(to ident.BoxID, isSite bool) (release func(), ok bool) {
-	if isSite {
-		return c.boxConns.Acquire(to, siteConnLimit(c.limits.MaxConnsPerBox))
+func (c *connLimiter) acquireBoxConn(to ident.BoxID, client slots.Client) (release func(), ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.boxConns[to] == nil {
+		c.boxConns[to] = slots.NewPool(c.limits.MaxConnsPerBox, 0, 0)
 	}
-	return c.boxConns.Acquire(to, c.limits.MaxConnsPerBox)
+	return c.boxConns[to].TryAcquire(client)
 }
 
 // affinityTable remembers which box last served each client address, so that a user's later
@@ -195,7 +188,7 @@ func newAffinityTable(now func() time.Time) *affinityTable {
 }
 
 func (t *affinityTable) lookup(from netip.Addr) ident.BoxID {
-	entry, _ := t.byClient.Get(sourcePrefix(from))
+	entry, _ := t.byClient.Get(slots.Network(from))
 	if t.now().Sub(entry.lastUsed) > affinityTTL {
 		return ""
 	}
@@ -203,5 +196,5 @@ func (t *affinityTable) lookup(from netip.Addr) ident.BoxID {
 }
 
 func (t *affinityTable) record(from netip.Addr, box ident.BoxID) {
-	t.byClient.Put(sourcePrefix(from), affinityEntry{box, t.now()}, 1)
+	t.byClient.Put(slots.Network(from), affinityEntry{box, t.now()}, 1)
 }

@@ -20,6 +20,7 @@ import (
 	"redhen/appliance/feature/sharelink"
 	"redhen/appliance/feature/site"
 	"redhen/appliance/files/space"
+	"redhen/provision/slots"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -55,9 +56,12 @@ type Config struct {
 	CircleHosts func() []string
 	// OriginForHost returns the HTTPS origin of a public host name. Nil means that all use port 443.
 	OriginForHost func(host string) string
-	ShareLinks    *sharelink.Manager // nil disables share links
-	LanguagePrefs *langpref.Store    // nil means the browser's language
-	Logger        *slog.Logger       // nil disables logging
+	// IsOutsideCircleNames reports whether a host is certainly neither a current or former public
+	// name of the circle nor below one. Nil means that no host is.
+	IsOutsideCircleNames func(host string) bool
+	ShareLinks           *sharelink.Manager // nil disables share links
+	LanguagePrefs        *langpref.Store    // nil means the browser's language
+	Logger               *slog.Logger       // nil disables logging
 }
 
 // Gate is the HTTP middleware that controls access to sites at one box. It is safe for concurrent
@@ -122,6 +126,31 @@ type siteRequest struct {
 	site site.Site
 	parsedPath
 	userSession account.Session // zero for anonymous visitors
+	// The credentials that the visitor has presented, which may be empty.
+	ticket, ticketScope, linkKey string
+}
+
+// identify sets userSession from a ticket.
+func (sr *siteRequest) identify(ticket, scope string, maxAge time.Duration) (err error) {
+	sr.ticket, sr.ticketScope = ticket, scope
+	sr.userSession, err = sr.cfg.TicketIssuer.VerifyScopedTicket(ticket, scope, maxAge)
+	return err
+}
+
+// isStillAllowed repeats the checks that have admitted the request. A user who is no longer an
+// editor must also connect again, because a program has been told otherwise. The age of a ticket
+// matters only when a request begins.
+func (sr *siteRequest) isStillAllowed() bool {
+	sr = new(*sr) // the handler is still using the original
+	before, user := sr.site, sr.userSession.Account
+	var err error
+	if sr.site, err = sr.cfg.Sites.ByName(before.Name); err == nil && user != "" {
+		err = sr.identify(sr.ticket, sr.ticketScope, account.SessionLifetime)
+	}
+	if err != nil || sr.site.ID != before.ID || sr.site.IsDisabledOnThisBox || before.HasEditor(user) && !sr.site.HasEditor(user) {
+		return false
+	}
+	return sr.canView(sr.userSession) || sr.isValidLinkKey(sr.linkKey)
 }
 
 // resolveSite looks up the site with the given name, and parses rest, which is the escaped URL path
@@ -153,6 +182,12 @@ func (sr *siteRequest) isValidLinkKey(key string) bool {
 // serveSite passes the request to the site server.
 func (sr *siteRequest) serveSite(w http.ResponseWriter, v site.Visit) {
 	v.Site, v.Path, v.Origin, v.UserID, v.Translator = sr.site, sr.path, requestOrigin(sr.r), sr.userSession.Account, sr.translator()
+	v.IsStillAllowed = sr.isStillAllowed
+	slots.SetUser(sr.r.Context(), v.UserID)
+	slots.SetTarget(sr.r.Context(), "", sr.site.ID.String())
+	if sr.mayUsePasskeys(v) {
+		w.Header().Del("Permissions-Policy")
+	}
 	if v.UserID != "" {
 		v.DisplayName, v.HomeURL = sr.visitorDisplayName(), sr.homeURL()
 	}

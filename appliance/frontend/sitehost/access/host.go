@@ -72,20 +72,24 @@ func trimSitePath(path, name string) string {
 	return path
 }
 
+func (sr *siteRequest) identifyByCookie() {
+	_ = sr.identify(sr.hostCookie(visitorCookie), ticketScope("host", sr.site, sr.host()), account.SessionLifetime) // on error, the visitor is anonymous
+}
+
 func (sr *siteRequest) authorizeAtSiteHost() {
-	sr.userSession, _ = sr.cfg.TicketIssuer.VerifyScopedTicket(sr.hostCookie(visitorCookie), ticketScope("host", sr.site, sr.host()), account.SessionLifetime) // on error, the visitor is anonymous
+	sr.identifyByCookie()
 	if sr.userSession.Account != "" || !sr.site.IsVisibleTo("") {
 		h := sr.w.Header() // other sites of the circle count as same-site, so forbid them to embed this response with the visitor's cookies
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
 		h.Set("Content-Security-Policy", "frame-ancestors 'self'")
 	}
-	switch key := sr.hostCookie(shareLinkKeyCookie); {
-	case sr.site.IsVisibleTo(sr.userSession.Account) || sr.isValidLinkKey(key):
+	switch sr.linkKey = sr.hostCookie(shareLinkKeyCookie); {
+	case sr.site.IsVisibleTo(sr.userSession.Account) || sr.isValidLinkKey(sr.linkKey):
 		sr.serveSite(sr.w, site.Visit{BasePath: "/", LoginURL: "/" + credentialSegment(credentialIdentifyVisitor)})
 	case sr.kind() != kindSubresource:
 		sr.redirectToSiteLogin("")
 	default:
-		sr.refuse(http.StatusForbidden, RefusalMessageKey(sr.site, key != ""))
+		sr.refuse(http.StatusForbidden, RefusalMessageKey(sr.site, sr.linkKey != ""))
 	}
 }
 

@@ -123,8 +123,8 @@ func (sr *siteRequest) redirectToTicketURL(user account.Session) bool {
 // valid user token or share link key. Otherwise it refuses the request.
 func (sr *siteRequest) authorizeSandboxed() {
 	var err error
-	if sr.hasTicket() {
-		sr.userSession, err = sr.cfg.TicketIssuer.VerifyScopedTicket(sr.urlTicket(), sr.urlTicketScope(), urlTicketTTL)
+	if sr.linkKey = sr.credential; sr.hasTicket() {
+		err = sr.identify(sr.urlTicket(), sr.urlTicketScope(), urlTicketTTL)
 	}
 	switch {
 	case err != nil:

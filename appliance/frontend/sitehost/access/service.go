@@ -3,6 +3,7 @@ package access
 import (
 	"net/http"
 	"net/url"
+	"slices"
 
 	"redhen/appliance/feature/site"
 )
@@ -18,9 +19,19 @@ func (sr *siteRequest) servePublicService(name string) bool {
 	if path, _ := parseSitePath(sr.r.URL.EscapedPath()); path.hasCredential {
 		return false // a link from the circle's pages, which leads to a URL without the credential
 	}
-	sr.site = s
+	if sr.site = s; sr.isFromOrigin(requestOrigin(sr.r)) { // another site must not act in the name of a user
+		sr.identifyByCookie()
+	}
 	sr.serveSite(sr.w, site.Visit{BasePath: "/"})
 	return true
+}
+
+// mayUsePasskeys reports whether the visit is to a service's custom domain outside the circle's
+// names. A page may ask for the passkeys of its own and of every parent domain (WebAuthn §5.1.4), so
+// any other page could ask for those of the circle.
+func (sr *siteRequest) mayUsePasskeys(v site.Visit) bool {
+	return sr.site.IsService && v.BasePath == "/" && slices.Contains(sr.site.CustomDomains, sr.host()) &&
+		sr.cfg.IsOutsideCircleNames != nil && sr.cfg.IsOutsideCircleNames(sr.host())
 }
 
 // isReadOnly reports whether the request can change nothing. A WebSocket starts with a GET request,

@@ -15,14 +15,22 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p/netaddr"
 	"redhen/provision/sleep"
+	"redhen/provision/slots"
 )
 
 // bytesPerVisitorTurn is the number of bytes that one visitor gets before it is another visitor's turn.
 const bytesPerVisitorTurn = 16 << 10
 
+// The sizes of the pools that visitors share.
+const (
+	maxResponses  = 128
+	maxLargeFiles = 24
+	maxVideos     = 5
+)
+
 // These errors are the reasons why a visitor's request is temporarily refused.
 var (
-	ErrBusy                 = errors.New("shaper: too many concurrent requests")
+	ErrBusy                 = slots.ErrBusy
 	ErrMonthlyQuotaExceeded = errors.New("shaper: monthly traffic quota exceeded")
 )
 
@@ -54,15 +62,15 @@ type Config struct {
 // internet share at one house. It is safe for concurrent use.
 type Shaper struct {
 	// LargeFileSlots limits how many large files are sent at once.
-	LargeFileSlots Semaphore
+	LargeFileSlots *slots.Pool
 
 	cfg            Config
 	quota          *monthlyQuota
 	rateEstimator  *rateEstimator
 	requestCounter requestCounter
-	computeSlots   Semaphore // responses that are being computed
-	responseSlots  Semaphore // responses that are being computed or sent
-	videoSlots     Semaphore
+	computeSlots   *slots.Pool // responses that are being computed
+	responseSlots  *slots.Pool // responses that are being computed or sent
+	videoSlots     *slots.Pool
 
 	mu           sync.Mutex // guards the field below
 	uplinkFreeAt time.Time  // the time at which the uplink becomes available
@@ -84,7 +92,9 @@ func New(cfg Config) *Shaper {
 	}
 	return &Shaper{
 		cfg: cfg, quota: loadMonthlyQuota(cfg), rateEstimator: &rateEstimator{roundTripTimes: cfg.RoundTripTimes, allowedBytesPerSecond: initialBytesPerSecond},
-		LargeFileSlots: NewSemaphore(16), computeSlots: NewSemaphore(2), responseSlots: NewSemaphore(96), videoSlots: NewSemaphore(3),
+		LargeFileSlots: NewTransferPool(maxLargeFiles), videoSlots: NewTransferPool(maxVideos),
+		computeSlots: slots.NewPool(4, maxActiveRequests, responseSlotTimeout), responseSlots: slots.NewPool(maxResponses, maxActiveRequests, responseSlotTimeout),
+		requestCounter: requestCounter{all: slots.NewPool(maxActiveRequests, 0, 0), sources: map[slots.Client]*sourceState{}},
 	}
 }
 

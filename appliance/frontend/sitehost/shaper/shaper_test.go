@@ -16,6 +16,7 @@ import (
 
 	"redhen/appliance/feature/site"
 	"redhen/provision/ident"
+	"redhen/provision/slots"
 )
 
 const (
@@ -54,6 +55,8 @@ func newRequest(from, target string) (*httptest.ResponseRecorder, *http.Request)
 func timedGet(l *Shaper, from, target string, who ident.AccountID) timedResponse {
 	w, r := newRequest(from, target)
 	start := time.Now()
+	r = r.WithContext(slots.NewContext(r.Context(), slots.Anonymous(clientAddr(r))))
+	slots.SetTarget(r.Context(), "", "site")
 	l.WrapSiteServer(fakeSiteServer{}).ServeSite(w, r, site.Visit{UserID: who})
 	return timedResponse{w, time.Since(start)}
 }
@@ -119,6 +122,14 @@ func TestShaper_LimitsVideoRateAndCount(t *testing.T) {
 	})
 }
 
+func freeSlots(p *slots.Pool) (n int) {
+	for ; ; n++ {
+		if _, ok := p.TryAcquire(slots.Client{}); !ok {
+			return n
+		}
+	}
+}
+
 // Neither long polls nor one greedy address keep the next visitor out.
 func TestShaper_NoClientTakesAllSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -140,8 +151,8 @@ func TestShaper_NoClientTakesAllSlots(t *testing.T) {
 		if g := timedGet(l, externalAddr(301), "/1000", ""); g.Code != 200 || g.elapsed > time.Second {
 			t.Errorf("the next visitor: %d after %v", g.Code, g.elapsed)
 		}
-		if all.Wait(); len(refused) != cap(refused)-maxActiveRequestsPerIP || l.requestCounter.total+len(l.responseSlots)+len(l.computeSlots)+len(l.requestCounter.sources) != 0 {
-			t.Errorf("%d refused at once; %d are counted still, %d answers", len(refused), l.requestCounter.total, len(l.responseSlots))
+		if all.Wait(); len(refused) != cap(refused)-maxActiveRequestsPerIP || len(l.requestCounter.sources) != 0 || freeSlots(l.requestCounter.all)+freeSlots(l.responseSlots)+freeSlots(l.computeSlots) != maxActiveRequests+maxResponses+4 {
+			t.Errorf("%d refused at once, or slots are still held", len(refused))
 		}
 	})
 }

@@ -10,6 +10,7 @@ import (
 
 	"redhen/appliance/feature/site"
 	"redhen/provision/sleep"
+	"redhen/provision/slots"
 )
 
 const (
@@ -71,16 +72,18 @@ func (s *shapedResponse) acquireSlots(r *http.Request) error {
 	if s.visit.UserID == "" && s.shaper.MonthlyUsage().IsExhausted() {
 		return ErrMonthlyQuotaExceeded
 	}
-	sourceSlots, release, err := s.shaper.requestCounter.admit(clientAddr(r))
+	sourceSlots, release, err := s.shaper.requestCounter.admit(slots.FromContext(s.ctx))
 	if err != nil {
 		return err
 	}
 	s.slotReleaseFuncs = append(s.slotReleaseFuncs, release)
 	var releases [3]func()
-	for i, p := range []Semaphore{sourceSlots, s.shaper.responseSlots, s.shaper.computeSlots} {
-		if releases[i], err = s.acquire(p, responseSlotTimeout); err != nil {
+	ctx := slots.NewContext(s.ctx, slots.Client{}) // the first pool has only one client, which may use all of it
+	for i, p := range []*slots.Pool{sourceSlots, s.shaper.responseSlots, s.shaper.computeSlots} {
+		if releases[i], err = s.acquire(ctx, p); err != nil {
 			return err
 		}
+		ctx = s.ctx
 	}
 	s.releaseComputeSlot = releases[2]
 	work := time.AfterFunc(maxComputeTime, s.releaseComputeSlot)
@@ -89,8 +92,8 @@ func (s *shapedResponse) acquireSlots(r *http.Request) error {
 	return nil
 }
 
-func (s *shapedResponse) acquire(p Semaphore, timeout time.Duration) (func(), error) {
-	release, err := p.acquire(s.ctx, timeout)
+func (s *shapedResponse) acquire(ctx context.Context, p *slots.Pool) (func(), error) {
+	release, err := p.Acquire(ctx, 1)
 	if err == nil {
 		s.slotReleaseFuncs = append(s.slotReleaseFuncs, release)
 	}
@@ -120,10 +123,10 @@ func (s *shapedResponse) WriteHeader(status int) {
 	switch {
 	case size <= largeResponseThresholdBytes:
 	case strings.HasPrefix(s.Header().Get("Content-Type"), "video/"):
-		_, s.refusedErr = s.acquire(s.shaper.videoSlots, slotWaitTimeout)
+		_, s.refusedErr = s.acquire(s.ctx, s.shaper.videoSlots)
 		s.nextVideoSendTime = time.Now().Add(-videoHeadStart)
 	default:
-		_, s.refusedErr = s.acquire(s.shaper.LargeFileSlots, slotWaitTimeout)
+		_, s.refusedErr = s.acquire(s.ctx, s.shaper.LargeFileSlots)
 	}
 	if s.refusedErr != nil {
 		s.refuse(s.refusedErr)

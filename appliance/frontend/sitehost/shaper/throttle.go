@@ -7,10 +7,6 @@ import (
 	"time"
 )
 
-// writeStallTimeout is how long a write may block because the visitor accepts no bytes. After that
-// the write fails, so that the response stops counting against the concurrency limits.
-const writeStallTimeout = time.Minute
-
 // homeNetworkWriteBytes is the size of each write to a visitor on the home network, who is not rate
 // limited. It is larger than bytesPerVisitorTurn, the size for other visitors, because each write costs a
 // system call.
@@ -61,17 +57,10 @@ func (w *throttledWriter) Write(b []byte) (sent int, err error) {
 		if err := w.waitTurn(w.ctx, len(part)); err != nil {
 			return sent, err
 		}
-		n, err := w.writeWithDeadline(part)
+		n, err := w.ResponseWriter.Write(part)
 		if sent += n; err != nil {
 			return sent, err
 		}
 	}
 	return sent, nil
-}
-
-func (w *throttledWriter) writeWithDeadline(part []byte) (int, error) {
-	conn := http.NewResponseController(w.ResponseWriter)
-	conn.SetWriteDeadline(time.Now().Add(writeStallTimeout)) // the error is ignored; it occurs in tests that have no connection
-	defer conn.SetWriteDeadline(time.Time{})
-	return w.ResponseWriter.Write(part)
 }

@@ -38,11 +38,11 @@ const (
 	maxAnonymousUpdatesPerMinute = 10
 )
 
-// These constants limit the long polls that wait at one box. maxLongPolls applies separately to all
-// users of the circle and to all anonymous visitors, and maxLongPollsPerVisitor applies to a single
-// visitor. A request above a limit is told to poll again after overloadRetryDelaySeconds.
+// These constants limit the long polls that wait at one box. All visitors share maxLongPolls, and
+// maxLongPollsPerVisitor applies to a single visitor of a site.
+// A request above a limit is told to poll again after overloadRetryDelaySeconds.
 const (
-	maxLongPolls, maxLongPollsPerVisitor = 128, 16
+	maxLongPolls, maxLongPollsPerVisitor = 256, 16
 	overloadRetryDelaySeconds            = 5
 )
 
@@ -127,9 +127,7 @@ func visitorLimitKey(r *http.Request, v site.Visit) limitKey {
 		return limitKey{accountID: v.UserID}
 	}
 	from, _ := netip.ParseAddrPort(r.RemoteAddr) // the zero address is limited like any other
-	addr := from.Addr().Unmap().WithZone("")
-	network, _ := addr.Prefix(min(addr.BitLen(), 64))
-	return limitKey{network: network, isAnonymous: true}
+	return limitKey{network: slots.Network(from.Addr()), isAnonymous: true}
 }
 
 // rateLimiter limits how fast webxdc updates are accepted. For each site or network, it records the
@@ -178,25 +176,26 @@ func (l *rateLimiter) nextAllowance(k limitKey, now time.Time, n, window time.Du
 // longPollLimiter counts and limits the requests that are waiting for new updates.
 type longPollLimiter struct {
 	polls slots.Counter[limitKey]
+	all   *slots.Pool
 
 	mu            sync.Mutex
 	shutdownChans map[*http.Server]chan struct{}
 }
 
 func newLongPollLimiter() *longPollLimiter {
-	return &longPollLimiter{shutdownChans: map[*http.Server]chan struct{}{}}
+	return &longPollLimiter{all: slots.NewPool(maxLongPolls, 0, 0), shutdownChans: map[*http.Server]chan struct{}{}}
 }
 
 // acquire counts a request as waiting until release is called. It returns a nil release if too many
 // requests are waiting. The shutdown channel is closed when the request's HTTP server shuts down.
 func (l *longPollLimiter) acquire(r *http.Request, v site.Visit) (shutdown <-chan struct{}, release func()) {
-	all, one := limitKey{isAnonymous: v.UserID == ""}, visitorLimitKey(r, v)
+	one := visitorLimitKey(r, v)
 	one.site = v.Site.ID
 	releaseOne, ok := l.polls.Acquire(one, maxLongPollsPerVisitor)
 	if !ok {
 		return nil, nil
 	}
-	releaseAll, ok := l.polls.Acquire(all, maxLongPolls)
+	releaseAll, ok := l.all.TryAcquire(slots.FromContext(r.Context()))
 	if !ok {
 		releaseOne()
 		return nil, nil

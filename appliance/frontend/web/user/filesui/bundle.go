@@ -15,6 +15,7 @@ import (
 
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/upload"
+	"redhen/provision/stall"
 	"redhen/raftnode/storage/manifest"
 )
 
@@ -56,7 +57,7 @@ const (
 // drainAndReject drains the request body and then responds with err. A browser that is still
 // sending treats an early response as a broken connection.
 func (r *pageRequest) drainAndReject(err error) error {
-	_, _ = io.CopyN(io.Discard, &idleTimeoutReader{r.R.Body, http.NewResponseController(r.W)}, maxDiscardedBodyBytes)
+	_, _ = io.CopyN(io.Discard, r.R.Body, maxDiscardedBodyBytes)
 	if errors.Is(err, upload.ErrInvalidBundle) {
 		return r.writeUploadResponse(http.StatusBadRequest, uploadResponse{ErrorText: r.Translate("upload.unknown")})
 	}
@@ -64,7 +65,10 @@ func (r *pageRequest) drainAndReject(err error) error {
 }
 
 func (p pathRequest) receiveUploadBundle(key string) error {
-	body := bufio.NewReader(&idleTimeoutReader{p.R.Body, http.NewResponseController(p.W)})
+	watched := stall.NewBody(p.W, p.R.Body, uploadIdleTimeout)
+	defer watched.Stop()
+	p.R.Body = watched
+	body := bufio.NewReader(watched)
 	list, err := readBundleEntries(body)
 	if err != nil {
 		return p.drainAndReject(err)

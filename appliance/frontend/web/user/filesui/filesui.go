@@ -101,7 +101,7 @@ type Pages struct {
 	uploadManager *upload.Manager
 	listingCache  *listingCache
 	zipServer     zipstream.Server
-	largeZips     slots.Counter[struct{}]
+	largeZips     slots.Counter[ident.AccountID] // the empty ID counts those of all users
 	folderSizes   *folderSizeCache
 	recentCache   *recent.Cache[listing]
 	rewindJobs    sync.Map // from ident.ShardID to *page.Job[rewindProgress]

@@ -4,13 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"io"
 	"net/http"
 	"strconv"
 	"time"
 
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/upload"
+	"redhen/provision/stall"
 	"redhen/raftnode/storage/manifest"
 )
 
@@ -212,7 +212,9 @@ func (r *pageRequest) handleUploadPiece() error {
 	if err != nil {
 		return r.writeUploadState(id, upload.Progress{}, upload.ErrWrongOffset)
 	}
-	st, err := r.uploadManager.WritePiece(r.R.Context(), r.UserSession.Account, id, at, &idleTimeoutReader{r.R.Body, http.NewResponseController(r.W)})
+	body := stall.NewBody(r.W, r.R.Body, uploadIdleTimeout)
+	defer body.Stop()
+	st, err := r.uploadManager.WritePiece(r.R.Context(), r.UserSession.Account, id, at, body)
 	return r.writeUploadState(id, st, err)
 }
 
@@ -226,22 +228,6 @@ func (r *pageRequest) handleAbortUpload() error {
 // screen is locked during an upload, the phone stops sending without closing the connection, and
 // later sends the same piece again. The box rejects that piece until the stalled request has ended.
 const uploadIdleTimeout = 15 * time.Second
-
-// idleTimeoutReader is a request body whose reads fail after uploadIdleTimeout without data.
-type idleTimeoutReader struct {
-	io.Reader
-	controller *http.ResponseController
-}
-
-// Read reads from the body, with a new deadline for each call.
-func (r *idleTimeoutReader) Read(p []byte) (int, error) {
-	_ = r.controller.SetReadDeadline(time.Now().Add(uploadIdleTimeout)) // ignore the error, because some tests have no real connection
-	n, err := r.Reader.Read(p)
-	if err != nil {
-		_ = r.controller.SetReadDeadline(time.Time{}) // clear the deadline, because net/http keeps reading to detect a disconnect
-	}
-	return n, err
-}
 
 // handleUploadsFinished shows the outcome of resumable uploads, in the same way as for files sent
 // in a form. The form lists the IDs of the finished uploads, but the box may have forgotten some of

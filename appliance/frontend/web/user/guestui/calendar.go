@@ -30,6 +30,7 @@ func (gr *guestRequest) serveCalendar() error {
 	if err != nil {
 		return err
 	}
+	gr.countTowards(link)
 	if gr.W, err = gr.limits.Throttle(gr.W, gr.R, func() error { return gr.links.CheckOpenable(link) }); err != nil {
 		return err
 	}

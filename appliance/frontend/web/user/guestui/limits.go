@@ -1,21 +1,40 @@
 package guestui
 
 import (
+	"redhen/appliance/feature/sharelink"
 	"redhen/appliance/frontend/download/zipstream"
 	"redhen/appliance/frontend/sitehost/shaper"
+	"redhen/provision/slots"
 )
 
 // visitorLimits limits the resources of a box that the visitors of all share links together may use
 // at one time.
 type visitorLimits struct {
 	*shaper.Shaper
-	browseSlots   shaper.Semaphore // for listings and thumbnails
-	cpuSlots      shaper.Semaphore // for full-screen images and password checks
-	zipSlots      shaper.Semaphore
+	browseSlots   *slots.Pool // for listings and thumbnails
+	cpuSlots      *slots.Pool // for full-screen images and password checks
+	zipSlots      *slots.Pool
 	zipServer     zipstream.Server
-	calendarSlots shaper.Semaphore
+	calendarSlots *slots.Pool
+	uploadSlots   *slots.Pool // for the parts of resumable uploads
 }
 
+// The sizes of the pools. Guests get three quarters of each, which for uploads is
+// upload.MaxActiveUploadsPerUser.
+const (
+	maxZips      = 5
+	maxCalendars = 16
+	maxUploads   = 8
+)
+
 func newVisitorLimits(l *shaper.Shaper) *visitorLimits {
-	return &visitorLimits{Shaper: l, browseSlots: shaper.NewSemaphore(4), cpuSlots: shaper.NewSemaphore(1), zipSlots: shaper.NewSemaphore(3), calendarSlots: shaper.NewSemaphore(2)}
+	return &visitorLimits{
+		Shaper: l, browseSlots: shaper.NewWorkPool(8), cpuSlots: shaper.NewWorkPool(1), zipSlots: shaper.NewTransferPool(maxZips),
+		calendarSlots: shaper.NewTransferPool(maxCalendars), uploadSlots: shaper.NewTransferPool(maxUploads),
+	}
+}
+
+// countTowards counts the request towards the shares of a link.
+func (gr *guestRequest) countTowards(link sharelink.Link) {
+	slots.SetTarget(gr.R.Context(), link.Space.String(), string(link.KeyHash[:]))
 }

@@ -113,6 +113,7 @@ func (p *Pages) linkHandler(fn func(*guestRequest) error, onError func(*guestReq
 		v := p.newGuestRequest(q)
 		link, err := p.links.Open(q.R.Context(), q.R.PathValue("key"))
 		if v.linkVisit = link; err == nil {
+			v.countTowards(link.Link)
 			v.W, err = p.limits.Throttle(v.W, v.R, link.CheckStillValid)
 		}
 		if err == nil {

@@ -14,6 +14,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/upload"
 	"redhen/appliance/frontend/page"
+	"redhen/provision/stall"
 )
 
 // uploadResponse is the JSON response of the resumable upload protocol.
@@ -97,37 +98,16 @@ func (gr *guestRequest) handleUploadPart() error {
 	if err != nil {
 		return upload.ErrWrongOffset
 	}
-	return gr.writeUploadState(gr.linkVisit.WriteUploadPart(gr.R.Context(), gr.R.PathValue("id"), offset, gr.bodyWithIdleTimeout(uploadPartIdleTimeout)))
+	body := stall.NewBody(gr.W, gr.R.Body, uploadPartIdleTimeout)
+	defer body.Stop()
+	return gr.limits.uploadSlots.Do(gr.R.Context(), func() error {
+		return gr.writeUploadState(gr.linkVisit.WriteUploadPart(gr.R.Context(), gr.R.PathValue("id"), offset, body))
+	})
 }
 
-// These timeouts limit how long a request body may deliver no data. They are needed because a phone
-// whose screen is locked stops sending without closing its connection. The upload script retries
-// after a timeout, but a plain HTML form cannot, so forms get more time.
-const (
-	uploadPartIdleTimeout = 15 * time.Second
-	formUploadIdleTimeout = 2 * time.Minute
-)
-
-func (gr *guestRequest) bodyWithIdleTimeout(idleTimeout time.Duration) io.ReadCloser {
-	return &idleTimeoutReader{gr.R.Body, http.NewResponseController(gr.W), idleTimeout}
-}
-
-// idleTimeoutReader is a request body whose reads fail if no data arrives within idleTimeout.
-type idleTimeoutReader struct {
-	io.ReadCloser
-	controller  *http.ResponseController
-	idleTimeout time.Duration
-}
-
-// Read extends the read deadline and then reads from the body.
-func (r *idleTimeoutReader) Read(p []byte) (int, error) {
-	r.controller.SetReadDeadline(time.Now().Add(r.idleTimeout)) // ignore the error, because some tests have no real connection
-	n, err := r.ReadCloser.Read(p)
-	if err != nil {
-		r.controller.SetReadDeadline(time.Time{}) // clear the deadline, because net/http keeps reading to detect a disconnect
-	}
-	return n, err
-}
+// uploadPartIdleTimeout limits how long a part may deliver no data. A phone whose screen is locked
+// stops sending without closing its connection, and the upload script retries after the timeout.
+const uploadPartIdleTimeout = 15 * time.Second
 
 // maxListedFailures is the maximum number of failed files that the result page lists by name.
 const maxListedFailures = 50
@@ -138,7 +118,6 @@ func (gr *guestRequest) handleFormUpload() error {
 	if !gr.linkVisit.AllowUpload {
 		return space.ErrReadOnly
 	}
-	gr.R.Body = gr.bodyWithIdleTimeout(formUploadIdleTimeout)
 	parts, err := gr.R.MultipartReader()
 	if err != nil {
 		return errors.Join(page.ErrFormTooLarge, err)
