@@ -47,6 +47,10 @@ func (a *Appliance) newServiceHost() *servicehost.Host {
 			space, err := a.diskSpace()
 			return a.raftNode.CircleFormatLevel() >= lease.HeartbeatMinFormatLevel && (err != nil || !space.IsFull())
 		},
+		Identify: func(s serviceregistry.Service, user ident.AccountID) (servicehost.Identity, error) {
+			c, err := a.oidcProvider.Claims(s, user)
+			return servicehost.Identity{Login: c.Username, Name: c.Name, Email: c.Email, Groups: c.Groups}, err
+		},
 		CheckPublicName: func() error {
 			_, _, err := a.gateway.DomainManager.Settings()
 			return err

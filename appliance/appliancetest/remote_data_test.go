@@ -103,8 +103,11 @@ func checkOthersThingsLookMissing(keeper, member dataUser) {
 	member.call("PUT /v1/sites/bens-site", oneFileSite("<script>crow()</script>")).WantStatus(200)
 	for list, name := range map[string]string{"buckets": "bens-bucket", "services": "bens-wiki", "sites": "bens-site", "spaces": "bens-site"} {
 		member.call("GET /v1/"+list, "").WantHTML(name)
-		keeper.call("GET /v1/"+list, "").WantStatus(200).WantNo(`"ben`)
+		if list != "services" {
+			keeper.call("GET /v1/"+list, "").WantStatus(200).WantNo(`"ben`)
+		}
 	}
+	keeper.call("GET /v1/services", "").WantHTML("bens-wiki", "read_only")
 	member.call("GET /v1/sites/bens-site/pages/", "").WantHTML("crow()").
 		WantHeader("Content-Security-Policy", "default-src 'none'; sandbox").WantHeader("Content-Disposition", "attachment")
 	for _, c := range [][2]string{

@@ -17,9 +17,15 @@ func TestServicesPage_ManagesSettingsAndCredentials(t *testing.T) {
 		anna.Get("/advanced").WantHTML(`href="/services"`)
 		anna.PostForm("/services", "do", "create", "service", "a.b").WantText("can’t be used")
 		anna.PostForm("/services", "do", "create", "service", "robin").WantText("belongs to a person")
+		for _, name := range []string{"login", "Sign-In", "login2"} {
+			robin.PostForm("/services", "do", "create", "service", name).WantText("@trouble.service-name-taken.what")
+		}
+		robin.PostForm("/services", "do", "create", "service", "robins-chat")
+		anna.Get("/services").WantText("robins-chat", "@services.managed-by").WantNo(`href="/services/robins-chat"`)
 		anna.PostForm("/services", "do", "create", "service", "Wiki").WantText("Service created", appliancetest.OIDCIssuer, "@services.failover.manual")
 		anna.PostForm(path, "do", "save", "redirects", "javascript:alert(1)").WantText("@trouble.service-redirect.what")
 		anna.PostForm(path, "do", "save", "redirects", "https://a.example/\r\nhttp://b.example:3000/cb").WantText("Change saved")
+		robin.Get("/services").WantNo("wiki")
 		navigate(robin, "GET", "/~wiki/", "").WantText("@gate.managers")
 		const publicHint = "@services.access.public"
 		anna.PostForm(path, "do", "audience", "audience", "public").WantText(publicHint)

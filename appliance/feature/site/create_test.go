@@ -65,7 +65,7 @@ func (e testEnv) checkNameDerivation() {
 	if first, again := e.createSite(e.anna, "Eggs"), e.createSite(e.anna, "Eggs"); first.Name != "eggs" || again.ID != first.ID {
 		e.Errorf("one wish made %+v and %+v", first, again)
 	}
-	for title, want := range map[string]string{"EGGS!": "eggs-2", "Ben": "ben-2", "Oak Street Home": "oak-street-home-2", "Mail": "mail-2", "Müller & Söhne": "muller-sohne", "a_b.c": "a-b-c"} {
+	for title, want := range map[string]string{"EGGS!": "eggs-2", "Ben": "ben-2", "Oak Street Home": "oak-street-home-2", "Mail": "mail-2", "Log in": "log-in-site", "Login 2": "login-site", "Blog in": "blog-in", "Müller & Söhne": "muller-sohne", "a_b.c": "a-b-c"} {
 		if got, err := e.AvailableNameForTitle(title); got != want {
 			e.Errorf("%q is called %q (%v), want %q", title, got, err, want)
 		}

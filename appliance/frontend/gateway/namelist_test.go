@@ -44,3 +44,15 @@ func TestNameList_NeedsPort443OnlyForNamesAndValidation(t *testing.T) {
 		}
 	}
 }
+
+func TestNameList_ExcludesOnlyHostsOutsideAllNames(t *testing.T) {
+	names := nameList{{Domain: "hens.eggs.test"}, {Domain: "old.test", ReplacedAt: 5}}
+	for host, want := range map[string]bool{
+		"vault.test": true, "eggs.test": true, "vault.eggs.test": true, "bold.test": true,
+		"hens.eggs.test": false, "a.b.hens.eggs.test": false, "old.test": false, "a.b.old.test": false,
+	} {
+		if got := names.excludes(host); got != want || nameList(nil).excludes(host) {
+			t.Errorf("excludes(%q) = %v", host, got)
+		}
+	}
+}

@@ -10,7 +10,7 @@ import (
 // service whose program sends it. Whoever merely holds a presigned link stays an anonymous visitor.
 func (q *request) identifyUser() {
 	switch {
-	case q.r.Header.Get("Authorization") == "":
+	case q.r.Header.Get("Authorization") == "" || q.signature.Query.Has("X-Amz-Algorithm"):
 	case q.run != nil:
 		slots.SetUser(q.ctx, "service "+q.accessKey.Bucket.String())
 	default:

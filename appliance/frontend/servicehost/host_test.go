@@ -125,6 +125,12 @@ func testProgram(name string) http.HandlerFunc {
 			io.Copy(conn, conn)
 		case "/hang":
 			<-r.Context().Done()
+		case "/headers":
+			serveHeaders(w, r)
+		case "/stream":
+			w.Header().Set("Content-Length", "1000000")
+			w.Write(make([]byte, 64<<10)) // more than the buffers on the way hold back
+			<-r.Context().Done()
 		case "/old":
 			http.Redirect(w, r, "/page", http.StatusFound)
 		case "/page":

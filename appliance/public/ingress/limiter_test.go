@@ -55,12 +55,8 @@ func TestCopyBothWays_KeepsQuietConnectionAndEndsStalledOne(t *testing.T) {
 		box, stream := net.Pipe()
 		start := time.Now()
 		time.AfterFunc(time.Hour, func() { box.Write([]byte("x")) })
-		if copyBothWays(client, pipeStream{fullCloseConn{stream}}, limits.IdleTimeout); time.Since(start) != time.Hour+stall.Timeout {
+		if copyBothWays(client, pipeStream{stream}, limits.IdleTimeout); time.Since(start) != time.Hour+stall.Timeout {
 			t.Errorf("the connection ended after %v", time.Since(start))
 		}
 	})
 }
-
-type pipeStream struct{ fullCloseConn }
-
-func (s pipeStream) Reset() error { return s.Close() }
