@@ -60,7 +60,7 @@ func (e *testEnv) headersAtProgram(transport http.RoundTripper, url string, more
 }
 
 func (e *testEnv) addUser(login, name string) ident.AccountID {
-	user, err := e.oak.Circle().AddAccount(e.T.Context(), e.ada, circle.UserDetails{Login: login, FullName: name, Password: appliancetest.PasswordFor(login)})
+	user, err := e.oak.Circle().AddAccount(e.T.Context(), e.ada, circle.UserDetails{LoginName: login, FullName: name, Password: appliancetest.PasswordFor(login)})
 	e.must(err)
 	e.WaitSettled()
 	return user.ID
