@@ -144,7 +144,7 @@ func (f *floodTarget) put(path string, size int, key api.AccessKey) {
 }
 
 func newFloodTarget(t *testing.T) *floodTarget {
-	f := &floodTarget{house: newCircle(t, 1)[0]}
+	f := &floodTarget{house: newCircle(t, 2)[0]}
 	must(t, api.AddAccount.Run(t.Context(), f.box.Client, api.AddAccountRequest{Login: "ben", Password: password}))
 	key := f.createBucket("ada", "media")
 	f.put("/media/film", 24<<20, key)

@@ -17,6 +17,7 @@ import (
 	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/i18n"
 	"redhen/appliance/media/photometa"
+	"redhen/provision/ident"
 	"redhen/provision/testtier/testkit"
 )
 
@@ -80,22 +81,26 @@ func BenchmarkZip_Start(b *testing.B) {
 
 func TestZip_LimitsSimultaneousLargeArchives(t *testing.T) {
 	w, _ := newEnvWithBrowser(t)
-	// download starts n downloads, each while the previous one is running, and returns their statuses.
-	var download func(n int) []int
-	download = func(n int) (statuses []int) {
+	// download starts a download for each user, while the previous one is running, and returns the statuses.
+	var download func(users ...ident.AccountID) []int
+	download = func(users ...ident.AccountID) (statuses []int) {
 		recorder := httptest.NewRecorder()
 		r := &pageRequest{w.pages, w.Renderer.NewRequest(recorder, httptest.NewRequest("GET", "/", nil))}
+		r.UserSession.Account = users[0]
 		testkit.Must(t, r.sendZip("a", func(ctx context.Context, z *zipArchiver) {
 			z.tree, z.listedCount = wideTree{folderCount: 1}, largeZipEntries
-			if z.listFolder(ctx, "/"); n > 1 {
-				statuses = download(n - 1)
+			if z.listFolder(ctx, "/"); len(users) > 1 {
+				statuses = download(users[1:]...)
 			}
 		}))
 		return append([]int{recorder.Code}, statuses...)
 	}
 	for range 2 { // the slots are released
-		if got := download(3); !slices.Equal(got, []int{200, 200, 429}) {
+		if got := download("ada", "ben", "cleo"); !slices.Equal(got, []int{200, 200, 429}) {
 			t.Errorf("the statuses are %d", got)
+		}
+		if got := download("ada", "ada"); !slices.Equal(got, []int{200, 429}) {
+			t.Errorf("the statuses for one user are %d", got)
 		}
 	}
 }
