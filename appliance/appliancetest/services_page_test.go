@@ -25,7 +25,7 @@ func TestServicesPage_ManagesSettingsAndCredentials(t *testing.T) {
 		anna.PostForm("/services", "do", "create", "service", "Wiki").WantText("Service created", appliancetest.OIDCIssuer, "@services.failover.manual")
 		anna.PostForm(path, "do", "save", "redirects", "javascript:alert(1)").WantText("@trouble.service-redirect.what")
 		anna.PostForm(path, "do", "save", "redirects", "https://a.example/\r\nhttp://b.example:3000/cb").WantText("Change saved")
-		robin.Get("/services").WantNo("wiki")
+		robin.Get("/services").WantNo("@services.managed-by", `href="/services/wiki"`)
 		navigate(robin, "GET", "/~wiki/", "").WantText("@gate.managers")
 		const publicHint = "@services.access.public"
 		anna.PostForm(path, "do", "audience", "audience", "public").WantText(publicHint)

@@ -9,14 +9,13 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // Timeout is how long a read may deliver nothing, and how long a write of maxWriteBytes may take.
@@ -163,9 +162,10 @@ func (c conn) Write(b []byte) (int, error) { return c.watchdog.write(c.Conn, b) 
 // reader would block for minutes while that queue drains, and would look stalled. The function does
 // nothing for other connections.
 func LimitUnsentBytes(c net.Conn) {
-	if socket, ok := c.(syscall.Conn); ok {
+	option := map[string]int{"linux": 0x19, "darwin": 0x201}[runtime.GOOS] // TCP_NOTSENT_LOWAT
+	if socket, ok := c.(syscall.Conn); ok && option != 0 {
 		if raw, err := socket.SyscallConn(); err == nil {
-			raw.Control(func(fd uintptr) { unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, maxWriteBytes) })
+			raw.Control(func(fd uintptr) { syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, option, maxWriteBytes) })
 		}
 	}
 }
