@@ -25,7 +25,8 @@ var ErrBusy = errors.New("too many concurrent requests")
 // Waiting clients take turns, and share the queue by the same rules. A Pool is safe for concurrent
 // use.
 type Pool struct {
-	timeout time.Duration
+	timeout      time.Duration
+	maxAnonymous int64
 
 	mu            sync.Mutex // guards the fields below
 	held, waiting ledger
@@ -41,7 +42,8 @@ type waiter struct {
 
 // NewPool returns a pool of size units, for which up to maxWaiting requests wait up to timeout.
 func NewPool(size, maxWaiting int, timeout time.Duration) *Pool {
-	return &Pool{timeout: timeout, held: newLedger(size), waiting: newLedger(maxWaiting)}
+	held := newLedger(size)
+	return &Pool{timeout: timeout, maxAnonymous: held.freeForAnonymous, held: held, waiting: newLedger(maxWaiting)}
 }
 
 // TryAcquire takes one unit for c if that needs no waiting. Only the first call of release has an
@@ -55,10 +57,14 @@ func (p *Pool) TryAcquire(c Client) (release func(), ok bool) {
 	return p.releaseFunc(c, 1), true
 }
 
-// Acquire takes n units for the client of ctx. The error matches [ErrBusy], and also the error of
-// ctx if that ended the wait. Only the first call of release has an effect.
+// Acquire takes n units for the client of ctx, but at most three quarters of the pool for an
+// anonymous one. The error matches [ErrBusy], and also the error of ctx if that ended the wait. Only
+// the first call of release has an effect.
 func (p *Pool) Acquire(ctx context.Context, n int64) (release func(), err error) {
 	w := &waiter{client: FromContext(ctx), n: n, granted: make(chan struct{})}
+	if w.client.IsAnonymous {
+		w.n = min(n, p.maxAnonymous)
+	}
 	if !p.enqueue(w) {
 		return nil, ErrBusy
 	}
@@ -74,7 +80,7 @@ func (p *Pool) Acquire(ctx context.Context, n int64) (release func(), err error)
 		p.waiting.add(w.client, -1)
 		return nil, errors.Join(ErrBusy, ctx.Err())
 	}
-	return p.releaseFunc(w.client, n), nil
+	return p.releaseFunc(w.client, w.n), nil
 }
 
 // Do runs work while the client of ctx holds one unit.

@@ -92,6 +92,11 @@ func TestPool_WaitEnds(t *testing.T) {
 		if _, err := p.Acquire(t.Context(), 100); !errors.Is(err, ErrBusy) || time.Since(start) != 61*time.Second {
 			t.Errorf("%v after %v", err, time.Since(start))
 		}
+		visit, err := p.Acquire(NewContext(t.Context(), visitor("a", "x")), 100)
+		if err != nil || p.held.free != 24 {
+			t.Fatalf("a visitor's large request gets %v and leaves %d units", err, p.held.free)
+		}
+		visit()
 		time.AfterFunc(time.Second, release)
 		if _, err := p.Acquire(NewContext(t.Context(), Client{Visitor: "ada"}), 100); err != nil {
 			t.Errorf("a user's only request may be as large as the pool: %v", err)

@@ -19,6 +19,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
+	"redhen/provision/slots"
 	"redhen/raftnode"
 )
 
@@ -78,6 +79,7 @@ func (p *PasswordAuthenticator) Authenticate(respHeader http.Header, r *http.Req
 	} else if byDigest {
 		var id ident.AccountID
 		if id, ok, stale = p.verifyDigest(r, parseAuthParams(rest)); ok {
+			slots.SetUser(r.Context(), id)
 			return id, nil
 		}
 	}

@@ -136,10 +136,10 @@ func (c *connLimiter) recordRefusal(now time.Time) {
 }
 
 // clientOf returns whose shares a connection uses. A connection to the circle's own pages may be
-// that of a user, which TLS hides, so only the limit for its address applies to it.
-func clientOf(from netip.Addr, serverName string, r Route) (c slots.Client) {
-	if r.IsSite {
-		c = slots.Anonymous(from)
+// that of a user, which TLS hides, so each address counts as a user.
+func clientOf(from netip.Addr, serverName string, r Route) slots.Client {
+	c := slots.Anonymous(from)
+	if c.IsAnonymous = r.IsSite; r.IsSite {
 		c.Target = serverName
 	}
 	return c

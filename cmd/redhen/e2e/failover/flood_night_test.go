@@ -9,6 +9,7 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"html"
@@ -171,10 +172,8 @@ func (f *floodTarget) createCalendarLink(browser *pagetest.Browser, title string
 	settings := html.UnescapeString(browser.PostForm("/calendar/create", "id", title, "title", title).Matches(`action="(/calendar/settings[^"]*)"`)[0])
 	for i := range events {
 		event := fmt.Sprintf("BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:test\r\nBEGIN:VEVENT\r\nUID:%d\r\nDTSTAMP:20260101T000000Z\r\nDTSTART:20260101T100000Z\r\nDESCRIPTION:%s\r\nEND:VEVENT\r\nEND:VCALENDAR\r\n", i, strings.Repeat("x", 200_000))
-		req, err := http.NewRequest("PUT", fmt.Sprintf("%s/remote.php/dav/calendars/ada/%s/%d.ics", f.box.URL(), title, i), strings.NewReader(event))
-		must(f.t, err)
-		req.SetBasicAuth("ada", password)
-		browser.Send(req).WantStatus(http.StatusCreated)
+		browser.Do("PUT", fmt.Sprintf("/remote.php/dav/calendars/ada/%s/%d.ics", title, i), strings.NewReader(event),
+			"Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte("ada:"+password))).WantStatus(http.StatusCreated)
 	}
 	return browser.PostForm(settings, "what", "link").Matches(`>http://[^/]*(/[^<]*)</textarea>`)[0]
 }
