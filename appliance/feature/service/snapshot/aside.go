@@ -25,9 +25,6 @@ func (r *Replica) setAside(ctx context.Context) error {
 	r.resetSaver()
 	defer r.resetSaver()
 	index, err := readIndex(ctx, r.store, parent.seq, hashPage)
-	if ignoreDamage(err) != nil {
-		return err
-	}
 	o := object{prefix: asidePrefix, seq: minAsideSeq | r.state.Run%minAsideSeq, metadata: metadata{
 		ID: newID(), Previous: parent.ID, ParentSeq: parent.seq, Time: time.Now().UnixMilli(), LabelHash: label.hash(),
 	}}
@@ -56,12 +53,12 @@ func (r *Replica) findLastSaved(ctx context.Context) (parent object, label Label
 		if err != nil {
 			return parent, label, err
 		} else if r.state.continues(o) {
-			label, err = readLabel(ctx, r.store, o)
-			return o, label, ignoreDamage(err)
+			label, _ = readLabel(ctx, r.store, o) // the data matters more than its label
+			return o, label, ctx.Err()
 		}
 	}
-	head, err := Head(ctx, r.store)
-	return parent, head.Label, ignoreDamage(err)
+	head, _ := Head(ctx, r.store)
+	return parent, head.Label, ctx.Err()
 }
 
 var errNotSpooled = errors.New("the changes cannot be spooled")

@@ -115,7 +115,7 @@ func (c *capture) readChanged(ctx context.Context, root string, l listing, isRun
 		}
 		f, err := t.openFile(e)
 		if err == nil {
-			err = c.readFile(ctx, s, f, e.stamp)
+			err = c.readFile(ctx, s, f, e.stamp, isRunning)
 			f.Close()
 		}
 		if err := cmp.Or(ctx.Err(), c.body.failure()); err != nil {
@@ -128,32 +128,19 @@ func (c *capture) readChanged(ctx context.Context, root string, l listing, isRun
 	return nil
 }
 
-// readFile skips holes, so its work does not depend on the size of a sparse file.
-func (c *capture) readFile(ctx context.Context, s *slot, f *os.File, version stamp) error {
+// readFile reads a large file in parts from the end to the start if the program is running. If the
+// file exceeds the page cache, the read during the pause then begins with what is still cached.
+func (c *capture) readFile(ctx context.Context, s *slot, f *os.File, version stamp, isRunning bool) error {
 	s.file = &file{first: s.file.first, rest: maps.Clone(s.file.rest)}
 	nonzero := map[int64]uint64{} // a mask for each block
-	for offset, end := int64(0), int64(0); offset < version.size; {
-		if offset >= end {
-			start, err := f.Seek(offset, unix.SEEK_DATA)
-			if err == nil {
-				end, err = f.Seek(start, unix.SEEK_HOLE)
-			}
-			if errors.Is(err, unix.ENXIO) || err == nil && start >= version.size {
-				break
-			} else if err != nil {
-				return err
-			}
-			offset, end = start&^(pageSize-1), min(max(end, start+1), version.size)
-		}
-		length := min((end-offset+pageSize-1)&^(pageSize-1), blockSize-offset%blockSize)
-		c.buffer = slices.Grow(c.buffer[:0], int(length))[:length]
-		n, err := f.ReadAt(c.buffer[:min(length, version.size-offset)], offset)
-		if err := cmp.Or(ignoreEOF(err), ctx.Err(), c.body.err); err != nil {
+	partSize := max(version.size, 1)
+	if isRunning {
+		partSize = max(version.size/32&^(blockSize-1), 8<<20)
+	}
+	for start := (version.size - 1) / partSize * partSize; start >= 0; start -= partSize {
+		if err := c.readRange(ctx, s, f, start, min(start+partSize, version.size), nonzero); err != nil {
 			return err
 		}
-		clear(c.buffer[n:])
-		nonzero[offset/blockSize] |= c.comparePages(s, offset, c.buffer)
-		offset += length
 	}
 	for _, i := range append(slices.Sorted(maps.Keys(s.file.rest)), 0) {
 		if gone := s.file.block(i).mask &^ nonzero[i]; gone != 0 {
@@ -165,6 +152,34 @@ func (c *capture) readFile(ctx context.Context, s *slot, f *os.File, version sta
 		}
 	}
 	s.file.stamp = version
+	return nil
+}
+
+// readRange skips holes, so its work does not depend on the size of a sparse file.
+func (c *capture) readRange(ctx context.Context, s *slot, f *os.File, offset, limit int64, nonzero map[int64]uint64) error {
+	for hole := offset; offset < limit; {
+		if offset >= hole {
+			start, err := f.Seek(offset, unix.SEEK_DATA)
+			if err == nil {
+				hole, err = f.Seek(start, unix.SEEK_HOLE)
+			}
+			if errors.Is(err, unix.ENXIO) || err == nil && start >= limit {
+				break
+			} else if err != nil {
+				return err
+			}
+			offset, hole = start&^(pageSize-1), min(max(hole, start+1), limit)
+		}
+		length := min((hole-offset+pageSize-1)&^(pageSize-1), blockSize-offset%blockSize)
+		c.buffer = slices.Grow(c.buffer[:0], int(length))[:length]
+		n, err := f.ReadAt(c.buffer[:min(length, limit-offset)], offset)
+		if err := cmp.Or(ignoreEOF(err), ctx.Err(), c.body.err); err != nil {
+			return err
+		}
+		clear(c.buffer[n:])
+		nonzero[offset/blockSize] |= c.comparePages(s, offset, c.buffer)
+		offset += length
+	}
 	return nil
 }
 

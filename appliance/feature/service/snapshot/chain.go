@@ -3,7 +3,6 @@ package snapshot
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io/fs"
 	"iter"
@@ -135,7 +134,7 @@ func listAncestors(ctx context.Context, store Store, seq uint64) iter.Seq2[objec
 }
 
 // findChain returns objects that lead from an empty directory to a snapshot, and that check
-// accepts. If a base is damaged, it tries the one before.
+// accepts. If a base is unreadable, it tries the one before.
 func findChain(ctx context.Context, store Store, seq uint64, check func([]object) error) ([]object, error) {
 	bases, err := listBases(ctx, store)
 	if err != nil || seq == 0 {
@@ -154,8 +153,8 @@ func findChain(ctx context.Context, store Store, seq uint64, check func([]object
 		}
 		if base, ok := bases[o.ID]; ok {
 			chain, err := try(base, object{prefix: copyPrefix, seq: base.ParentSeq, metadata: metadata{ID: base.Previous}})
-			if !errors.Is(err, ErrDamaged) || damage != nil && damage.Error() == err.Error() {
-				return chain, err // the same damage twice lies in a delta that every chain needs
+			if err == nil || damage != nil && damage.Error() == err.Error() {
+				return chain, err // the same error twice does not depend on the base
 			}
 			damage = err
 		}

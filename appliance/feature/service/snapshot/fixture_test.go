@@ -31,6 +31,7 @@ type memoryStore struct {
 	mu      sync.Mutex
 	objects map[string]storedObject
 	opens   int
+	onOpen  func()
 	// onWrite runs before a write reads its body. Its error is returned after the write if
 	// isApplied is true, and instead of the write otherwise.
 	onWrite func(name string) (isApplied bool, err error)
@@ -74,6 +75,9 @@ func (s *memoryStore) Create(ctx context.Context, name string, r io.Reader, meta
 }
 
 func (s *memoryStore) Open(_ context.Context, name string) (io.ReadCloser, error) {
+	if s.onOpen != nil {
+		s.onOpen()
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	o, ok := s.objects[name]

@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
 	"time"
 
 	"redhen/provision/atomicfile"
@@ -22,11 +21,17 @@ type Replica struct {
 	store Store
 	dir   Dir
 
-	mu        sync.Mutex
+	mu        mutex
 	state     state
 	allowance allowance
 	saver     *saver
 }
+
+// mutex is held during uploads. Waiting for a [sync.Mutex] would stop the clock of a simulation.
+type mutex chan struct{}
+
+func (m mutex) Lock()   { m <- struct{}{} }
+func (m mutex) Unlock() { <-m }
 
 // state says what a directory holds. The state file has it in binary, followed by its CRC-32.
 type state struct {
@@ -46,7 +51,7 @@ func newID() uint64 { return max(rand.Uint64(), 1) }
 
 // Open returns the replica in dir, which need not exist. store must not be fenced.
 func Open(store Store, dir Dir) *Replica {
-	r := &Replica{store: store, dir: dir, saver: &saver{}}
+	r := &Replica{store: store, dir: dir, mu: make(mutex, 1), saver: &saver{}}
 	b, _ := os.ReadFile(dir.statePath()) // without a state, the directory is restored
 	_, dirErr := os.Stat(dir.Path)
 	if _, err := binary.Decode(b, binary.BigEndian, &r.state); err != nil || dirErr != nil || !slices.Equal(b, r.state.encode()) {
@@ -71,6 +76,7 @@ func (s state) encode() []byte {
 
 // setState overwrites the file in place, which also works when the program has filled the disk.
 func (r *Replica) setState(s state) error {
+	r.state = state{} // after an error, the file may hold either state
 	if err := os.MkdirAll(r.dir.Path, 0o755); err != nil {
 		return err
 	}
@@ -81,8 +87,6 @@ func (r *Replica) setState(s state) error {
 	_, err = f.Write(s.encode())
 	if err = cmp.Or(err, f.Truncate(int64(len(s.encode()))), f.Sync(), f.Close(), atomicfile.SyncDir(filepath.Dir(f.Name()))); err == nil {
 		r.state = s
-	} else if s.Run == 0 && r.state.Run == 0 {
-		r.state = state{}
 	}
 	return err
 }
@@ -161,7 +165,6 @@ func (r *Replica) applyChain(ctx context.Context, chain []object) error {
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(3*time.Second, cancel) })()
 	r.resetSaver()
-	r.state = state{}
 	err := r.setState(state{})
 	if err == nil && (len(chain) == 0 || chain[0].Previous == 0) {
 		err = cmp.Or(removeContent(r.dir.Path), removeContent(r.dir.stagingPath()))
@@ -223,6 +226,7 @@ func (r *Replica) GoBack(ctx context.Context, store Store, seq uint64, label Lab
 	if err := r.restore(ctx, seq); err != nil {
 		return err
 	}
+	r.saver.indexFailures = maxIndexFailures // going back must not depend on the newest snapshot
 	if err = r.loadIndex(ctx, head); err == nil {
 		err = r.saveChanges(ctx, store, nil, label, &Result{})
 	}

@@ -162,7 +162,7 @@ func removeContent(root string) error {
 		} else if depth--; err != nil || depth < 0 {
 			return err
 		}
-		fd, err := unix.Openat(int(t.dir.Fd()), next, readFlags|unix.O_DIRECTORY, 0)
+		fd, err := unix.Openat(int(t.dir.Fd()), next, dirFlags, 0)
 		if err != nil {
 			return err
 		}

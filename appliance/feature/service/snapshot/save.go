@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"redhen/appliance/feature/service/objects"
 	"redhen/provision/wire"
 )
 
@@ -65,6 +66,9 @@ func (r *Replica) Save(ctx context.Context, store Store, pauser *Pauser, label L
 	defer r.mu.Unlock()
 	if err = r.prepareSave(ctx, store, &result); err == nil {
 		err = r.saveChanges(ctx, store, pauser, label, &result)
+	}
+	if s := r.saver; errors.Is(err, objects.ErrFull) && len(s.uploads) > 0 && time.Since(time.UnixMilli(s.head.Time)).Abs() > maxInterval {
+		r.resetSaver() // the program may have deleted the data that does not fit
 	}
 	result.Seq, result.uploadWait = r.saver.head.seq, r.allowance.spend(time.Now(), float64(result.Bytes))
 	return result, err
@@ -229,12 +233,12 @@ func (r *Replica) readDirectory(ctx context.Context, pauser *Pauser, captures []
 // whileFrozen calls do while nothing changes the directory. The first sync shortens the second,
 // which write-protects mapped pages: only then does the next write through mmap change the ctime.
 func (r *Replica) whileFrozen(ctx context.Context, pauser *Pauser, result *Result, do func() error) (err error) {
+	if err := cmp.Or(r.dir.sync(), ctx.Err()); err != nil {
+		return err
+	}
 	if pauser == nil {
 		defer time.Sleep(clockTick) // the program may start again before the snapshot is stored
 		return do()
-	}
-	if err := cmp.Or(r.dir.sync(), ctx.Err()); err != nil {
-		return err
 	}
 	defer func(start time.Time) {
 		err = errors.Join(err, pauser.Thaw())

@@ -100,7 +100,7 @@ type allowance struct {
 // spend returns how long it takes until the bucket covers the next delta. It expects the smaller of
 // the last two, so that a single large delta delays nothing.
 func (a *allowance) spend(now time.Time, bytes float64) time.Duration {
-	a.used = min(max(a.used-now.Sub(a.updated).Seconds()*uploadBytesPerSecond, 0)+bytes, uploadBurst)
+	a.used = min(max(a.used-max(now.Sub(a.updated), 0).Seconds()*uploadBytesPerSecond, 0)+bytes, uploadBurst)
 	missing := a.used + min(bytes, a.lastBytes) - uploadBurst
 	a.updated, a.lastBytes = now, bytes
 	return time.Duration(missing / uploadBytesPerSecond * float64(time.Second))

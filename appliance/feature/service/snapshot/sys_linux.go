@@ -23,7 +23,7 @@ func openRegular(dir int, name string, inode uint64) (*os.File, error) {
 	if err := unix.Fstat(fd, &s); err != nil || s.Mode&unix.S_IFMT != unix.S_IFREG || s.Ino != inode {
 		return nil, cmp.Or(err, errReplaced)
 	}
-	return os.OpenFile("/proc/self/fd/"+strconv.Itoa(fd), readFlags&^unix.O_NOFOLLOW, 0)
+	return os.OpenFile("/proc/self/fd/"+strconv.Itoa(fd), fileFlags, 0)
 }
 
 func syncFileSystem(fd int) error { return unix.Syncfs(fd) }

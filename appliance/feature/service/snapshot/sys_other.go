@@ -18,7 +18,7 @@ func openRegular(dir int, name string, inode uint64) (*os.File, error) {
 	if err := unix.Fstatat(dir, name, &s, unix.AT_SYMLINK_NOFOLLOW); err != nil || s.Ino != inode {
 		return nil, cmp.Or(err, errReplaced)
 	}
-	fd, err := unix.Openat(dir, name, readFlags, 0)
+	fd, err := unix.Openat(dir, name, fileFlags|unix.O_NOFOLLOW, 0)
 	return os.NewFile(uintptr(fd), name), err
 }
 

@@ -17,7 +17,9 @@ const (
 	maxListingCost = 64 << 20
 	entryCost      = 200
 
-	readFlags = unix.O_RDONLY | unix.O_NOFOLLOW | unix.O_NONBLOCK | unix.O_CLOEXEC | noAccessTime
+	dirFlags = unix.O_DIRECTORY | unix.O_NOFOLLOW | unix.O_CLOEXEC | noAccessTime
+	// Without O_NONBLOCK, an open would wait for a frozen program that holds a lease on the file.
+	fileFlags = unix.O_NONBLOCK | unix.O_CLOEXEC | noAccessTime
 )
 
 // stamp identifies one version of a file's content on this disk. The zero value matches no file.
@@ -79,14 +81,14 @@ func (t *tree) openDir(path string) (fd int, err error) {
 	}
 	if t.dir == nil || !strings.HasPrefix(path, t.dirPath) {
 		t.close()
-		if t.dir, err = os.OpenFile(t.root, readFlags|unix.O_DIRECTORY, 0); err != nil {
+		if t.dir, err = os.OpenFile(t.root, dirFlags, 0); err != nil {
 			return -1, err
 		}
 		t.dirPath = ""
 	}
 	for t.dirPath != path {
 		name, _, _ := strings.Cut(path[len(t.dirPath):], "/")
-		if fd, err = unix.Openat(int(t.dir.Fd()), name, readFlags|unix.O_DIRECTORY, 0); err != nil {
+		if fd, err = unix.Openat(int(t.dir.Fd()), name, dirFlags, 0); err != nil {
 			return -1, err
 		}
 		t.close()
@@ -140,7 +142,7 @@ func (t *tree) readDir(path string, visit func(dir int, name string) error) erro
 	dir, err := t.openDir(path)
 	for err == nil {
 		var names []string
-		names, err = t.dir.Readdirnames(1024)
+		names, err = t.dir.Readdirnames(128)
 		for _, name := range names {
 			if err := visit(dir, name); err != nil {
 				return err
