@@ -33,7 +33,7 @@ func (a *Appliance) newAlerter() *alert.Notifier {
 			f, err := a.statusMonitor.ObserveFacts(ctx, maxAge)
 			f.Bursts = a.burstFacts(ctx, 10*maxAge)
 			f.StoppedDevices = a.frontendServices.devices.StoppedDevices()
-			f.DownServices = a.serviceConsole().DownServices(ctx)
+			f.DownServices, f.UnsavedServices = a.serviceConsole().Faults(ctx)
 			return f, err
 		},
 		LoadCircle: func() (c alert.CircleInfo, err error) {

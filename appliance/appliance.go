@@ -329,7 +329,7 @@ func (a *Appliance) openCircleServices() (err error) {
 		PublicName:            a.gateway.PublicNameStatus,
 		UnlockRequests:        a.unlockRequests,
 		UnprotectedBoxes:      a.unprotectedBoxes,
-		DownServices:          func(ctx context.Context) []string { return a.serviceConsole().DownServices(ctx) },
+		ServiceFaults:         func(ctx context.Context) (down, unsaved []string) { return a.serviceConsole().Faults(ctx) },
 		WasLocked:             func(box ident.BoxID) bool { return a.diskLock.BoxStatus(box).IsProtected() },
 		RelaysNearLimit:       a.gateway.RelaysNearLimit,
 		NodeActivity:          a.raftNode.NextActivity,

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/feature/service/hosting"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/screen"
 	"redhen/appliance/health/alert"
@@ -70,6 +71,8 @@ type Config struct {
 	// ContainerRuntimeDir is the directory of the programs that run containers. If it is empty, the
 	// box stores hosted services but does not run them.
 	ContainerRuntimeDir string
+	// ReserveMemory, if set, is told how much memory hosted programs may use.
+	ReserveMemory func(bytes int64)
 
 	UpdatePollInterval time.Duration // time between checks of the peers' releases; 0 means 10 minutes
 
@@ -93,6 +96,7 @@ type Config struct {
 	SendMail          alert.SendFunc                                      // nil means [mail.Send]
 	FallbackIssuer    string                                              // the OpenID Connect issuer while the circle has no public name; "" means none
 	RouterAddr        func(context.Context) (net.HardwareAddr, error)     // the hardware address of the default gateway; nil asks the kernel
+	HostingMachine    *hosting.Machine // runs hosted programs; nil means this machine
 	OnRunning         func(*Appliance)                                    // Serve calls it with each box that it runs, and with nil when that box has stopped
 
 	migrationErr error // set by Serve if the last step of the migration to encrypted storage failed
@@ -133,6 +137,9 @@ func (c *Config) validate() error {
 	}
 	if c.RouterAddr == nil {
 		c.RouterAddr = ifaddr.RouterHardwareAddr
+	}
+	if c.ReserveMemory == nil {
+		c.ReserveMemory = func(int64) {}
 	}
 	if c.OnRunning == nil {
 		c.OnRunning = func(*Appliance) {}

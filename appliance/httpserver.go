@@ -18,6 +18,7 @@ import (
 	"redhen/appliance/docs"
 	"redhen/appliance/feature/activity"
 	"redhen/appliance/feature/activity/dailymail"
+	"redhen/appliance/feature/service/hosting"
 	"redhen/appliance/feature/service/tunnel"
 	"redhen/appliance/feature/sharelink"
 	"redhen/appliance/files/integrity"
@@ -63,6 +64,7 @@ type frontends struct {
 	activityService  *activity.Service
 	oidcProvider     *oidc.Provider
 	serviceHost      *servicehost.Host
+	programHost      *hosting.Host
 	dailyMail        *dailymail.Mailer
 	dataDisks        *dataDiskManager    // nil unless the box runs from an SD card
 	frontendServices sharedServices      // used by both the web UI and the Nextcloud frontend
@@ -102,6 +104,7 @@ func (a *Appliance) openFrontends() (err error) {
 	a.nextcloudHandler = a.newNextcloudHandler()
 	a.s3Handler = s3.NewHandler(s3.Config{Node: a.raftNode, Buckets: a.Buckets(), IsOwnHost: a.isOwnHost, ThrottleVisitor: a.gateway.VisitorBandwidthShaper.Throttle, Logger: a.log})
 	a.serviceHost = a.newServiceHost()
+	a.programHost = a.newProgramHost()
 	a.claimGuard = web.NewClaimPolicy("", a.codelessClaimWindow(), nil).WithAltCode(a.isValidClaimCode)
 	a.openFeatures()
 	if !a.servesHTTP() {

@@ -30,6 +30,7 @@ func (a *Appliance) servicesFeature() feature {
 	}})
 	if !a.boxIdentity.IsKeyless {
 		pages := &servicesui.Pages{Services: a.serviceConsole()}
+		f.jobs = append(f.jobs, a.programHost.Run) // as a job, it can save the programs' data during shutdown
 		f.pages = []page.Routes{pages.Routes(), siteloginui.AuthorizeRoutes(a.oidcProvider)}
 	}
 	return f

@@ -117,6 +117,7 @@ func (f runFlags) config(dir string, logOutput io.Writer) (appliance.Config, err
 	cfg := appliance.Config{StateDir: dir, HTTPAddr: f.httpAddr, CertCheckInterval: f.certCheckInterval, P2PPort: f.p2pPort, BootDir: f.bootDir, EnableMDNSAndPortMapping: !f.noLAN, SecondVoterDelay: f.voterPromotionDelay, AbsenceHour: f.absenceHour, AlertHour: f.alertDelay}
 	cfg.HTTPSAddr, cfg.IsHTTPSOptional = f.publicHTTPSAddr()
 	cfg.FallbackIssuer, cfg.ContainerRuntimeDir = f.fallbackIssuer, f.containerRuntimeDir
+	cfg.ReserveMemory = memtrim.ReserveMemory
 	if runtime.GOOS != "linux" && (f.manageWifi || f.useScreenAndLED || f.enableUpdates) {
 		return cfg, &usageError{errors.New("--wifi, --panel and --updates work only on Linux")}
 	}

@@ -31,12 +31,14 @@ type Overview struct {
 	RemovedAt       time.Time      `json:"removed_at,omitzero"` // set for a removed service
 	// IsReadOnly marks a service in the list of a keeper who does not manage it.
 	IsReadOnly bool `json:"read_only,omitempty"`
+
+	isExpectedToRun bool // it has a runner token, or is hosted and not stopped
+	isListening     bool
+	isUnsaved       bool
 }
 
-// IsDown reports whether the service has a runner token, but no reachable program that is listening.
-func (o Overview) IsDown() bool {
-	return len(o.Runners) > 0 && !slices.ContainsFunc(o.Runners, func(r RunnerStatus) bool { return r.IsListening })
-}
+// IsDown reports whether the service should run, but has no reachable program that is listening.
+func (o Overview) IsDown() bool { return o.isExpectedToRun && !o.isListening }
 
 // DomainStatus describes a custom domain of a service.
 type DomainStatus struct {
@@ -126,9 +128,12 @@ func (c Console) Overview(ctx context.Context, s Service) (Overview, error) {
 	}
 	var connected []lease.RunnerStatus
 	var holder lease.RunnerStatus
-	if len(runners) > 0 {
+	if o.isExpectedToRun = len(runners) > 0 || s.IsHosted() && !s.Program.IsStopped; o.isExpectedToRun {
 		connected = c.ConnectedRunners(ctx, s.ID)
 		holder.Box, holder.RunnerID = lease.Holder(ctx, c.Bucket(s.ID))
+	}
+	for _, r := range connected {
+		o.isListening, o.isUnsaved = o.isListening || r.IsListening, o.isUnsaved || r.IsUnsaved
 	}
 	err = c.sites.CircleState.ViewCircleState(func(v circlestate.View) error {
 		for _, id := range s.EditorIDs {
@@ -143,15 +148,19 @@ func (c Console) Overview(ctx context.Context, s Service) (Overview, error) {
 	return o, err
 }
 
-// DownServices returns the names of the services that are down, except for removed ones.
-func (c Console) DownServices(ctx context.Context) (names []string) {
-	list, _ := c.Overviews(ctx, "") // a service that cannot be read has no runners in the list
+// Faults returns the names of the services that are down, and of those whose data is not being
+// saved. It leaves out removed services.
+func (c Console) Faults(ctx context.Context) (down, unsaved []string) {
+	list, _ := c.Overviews(ctx, "") // a service that cannot be read is not expected to run
 	for _, o := range list {
 		if o.RemovedAt.IsZero() && o.IsDown() {
-			names = append(names, o.Name)
+			down = append(down, o.Name)
+		}
+		if o.RemovedAt.IsZero() && o.isUnsaved {
+			unsaved = append(unsaved, o.Name)
 		}
 	}
-	return names
+	return down, unsaved
 }
 
 // describeRunner returns one entry for each connection that uses a token, and at least one.

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"net"
 	"net/netip"
 	"slices"
 	"time"
@@ -179,4 +180,17 @@ func (g *Gateway) publishTrafficExhausted(ctx context.Context) error {
 		return g.Vault.Put(ctx, trafficExhaustedVaultKey(g.cfg.Box), []byte("yes"))
 	}
 	return g.Vault.Delete(ctx, trafficExhaustedVaultKey(g.cfg.Box))
+}
+
+// ServesName reports whether [Gateway.ServeVisitors] accepts connections for a host name.
+func (g *Gateway) ServesName(name string) bool {
+	return g.proxy != nil && g.routePublicName(name).IsKnownHost
+}
+
+// ServeVisitors treats the connections of l like those at the public port, until ctx is done.
+func (g *Gateway) ServeVisitors(ctx context.Context, l net.Listener) error {
+	if g.proxy == nil {
+		return l.Close()
+	}
+	return g.proxy.Serve(ctx, l)
 }

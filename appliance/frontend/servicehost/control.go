@@ -123,7 +123,9 @@ func (h *Host) controlLocal(method string, id ident.ShardID) (list []lease.Runne
 		case http.MethodPut:
 			runner.agent.ReceiveHeartbeat()
 		}
-		list = append(list, runner.agent.Status())
+		status := runner.agent.Status()
+		status.IsUnsaved = runner.isUnsaved != nil && runner.isUnsaved()
+		list = append(list, status)
 	}
 	return list
 }

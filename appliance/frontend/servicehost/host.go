@@ -98,13 +98,14 @@ func New(cfg Config) *Host {
 	return h
 }
 
-// connectedRunner is the box's state for one tunnel.
+// connectedRunner is the box's state for one tunnel or one hosted service.
 type connectedRunner struct {
 	credentials tunnel.Credentials
 	service     ident.ShardID
 	agent       *lease.Agent
 	program     http.RoundTripper
 	run         atomic.Pointer[s3.Run] // the last run that was confirmed; nil before the first
+	isUnsaved   func() bool            // nil for a tunnel
 }
 
 // ServeRunner handles a request for [tunnel.Path]. It returns when the runner disconnects or the
@@ -158,11 +159,7 @@ func (h *Host) serveTunnel(ctx context.Context, runner *connectedRunner, conn *t
 	var s3Server sync.WaitGroup
 	defer s3Server.Wait()
 	defer conn.Close()
-	runner.program = &http.Transport{
-		DialContext:        func(ctx context.Context, _, _ string) (net.Conn, error) { return conn.Open(ctx) },
-		DisableCompression: true, MaxResponseHeaderBytes: maxHeaderBytes, MaxIdleConnsPerHost: 8, ResponseHeaderTimeout: responseTimeout,
-		IdleConnTimeout: time.Second, // shorter than that of common servers, so that a POST meets no closing connection
-	}
+	runner.program = programTransport(conn.Open)
 	defer h.register(runner)()
 	s3Server.Go(func() { _ = h.cfg.Serve(ctx, conn, h.s3Handler(runner)) }) // closes conn when ctx is done
 	return conn.ServeCalls(func(req lease.Request) (tunnel.Reply, error) {
@@ -170,19 +167,33 @@ func (h *Host) serveTunnel(ctx context.Context, runner *connectedRunner, conn *t
 		if err != nil {
 			return tunnel.Reply{}, tunnel.ErrRefused // ends the connection
 		}
-		if req.Op == lease.OpAcquire { // a program keeps the URL and the issuer with which it starts
-			if err := h.cfg.CheckPublicName(); err != nil {
-				return tunnel.Reply{}, fmt.Errorf("read the circle's public name: %w", err)
-			}
-		}
-		reply, err := runner.agent.Handle(ctx, req)
-		if !reply.IsHeld {
-			return tunnel.Reply{}, err
-		}
-		key := bucket.Key{ID: req.RunID, Secret: req.Secret, Account: runner.agent.Owner, Bucket: s.ID}
-		runner.run.Store(&s3.Run{ID: runner.agent.ETag(req.RunID), Key: key})
-		return tunnel.Reply{Lease: reply, URL: h.cfg.PublicOrigin(s), Issuer: h.cfg.Issuer()}, nil
+		return h.handleLeaseRequest(ctx, runner, s, runner.agent.Owner, req)
 	})
+}
+
+func programTransport(dial func(context.Context) (net.Conn, error)) http.RoundTripper {
+	return &http.Transport{
+		DialContext:        func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx) },
+		DisableCompression: true, MaxResponseHeaderBytes: maxHeaderBytes, MaxIdleConnsPerHost: 8, ResponseHeaderTimeout: responseTimeout,
+		IdleConnTimeout: time.Second, // shorter than that of common servers, so that a POST meets no closing connection
+	}
+}
+
+// handleLeaseRequest also activates the S3 key of a run that holds the lease. That key acts for
+// keyOwner.
+func (h *Host) handleLeaseRequest(ctx context.Context, runner *connectedRunner, s site.Site, keyOwner ident.AccountID, req lease.Request) (tunnel.Reply, error) {
+	if req.Op == lease.OpAcquire { // a program keeps the URL and the issuer with which it starts
+		if err := h.cfg.CheckPublicName(); err != nil {
+			return tunnel.Reply{}, fmt.Errorf("read the circle's public name: %w", err)
+		}
+	}
+	reply, err := runner.agent.Handle(ctx, req)
+	if !reply.IsHeld {
+		return tunnel.Reply{}, err
+	}
+	key := bucket.Key{ID: req.RunID, Secret: req.Secret, Account: keyOwner, Bucket: s.ID}
+	runner.run.Store(&s3.Run{ID: runner.agent.ETag(req.RunID), Key: key})
+	return tunnel.Reply{Lease: reply, URL: h.cfg.PublicOrigin(s), Issuer: h.cfg.Issuer()}, nil
 }
 
 func (h *Host) s3Handler(runner *connectedRunner) http.Handler {

@@ -71,7 +71,7 @@ func (h *Host) serveVisitor(w http.ResponseWriter, r *http.Request, v site.Visit
 	go endWhenDisallowed(ctx, v, end)
 	transport, pool := h.localProgram(v.Site.ID), h.localSlots
 	if transport == nil {
-		if tokens, err := h.cfg.Registry.Runners(service.Service{Site: v.Site}); err == nil && len(tokens) == 0 {
+		if tokens, err := h.cfg.Registry.Runners(service.Service{Site: v.Site}); err == nil && len(tokens) == 0 && v.Site.ServiceSettings().Program == nil {
 			writeNoRunner(w, r)
 			return
 		}

@@ -128,8 +128,8 @@ type Config struct {
 	WasLocked      func(ident.BoxID) bool
 	// UnprotectedBoxes provides [rules.Facts.UnprotectedBoxes]. It may be nil.
 	UnprotectedBoxes func() []string
-	// DownServices provides [rules.Facts.DownServices]. It may be nil.
-	DownServices func(context.Context) []string
+	// ServiceFaults provides [rules.Facts.DownServices] and UnsavedServices. It may be nil.
+	ServiceFaults func(context.Context) (down, unsaved []string)
 
 	Now    func() time.Time // defaults to time.Now; its location is the time zone of reports
 	Logger *slog.Logger     // nil disables logging

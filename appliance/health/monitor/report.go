@@ -68,10 +68,11 @@ func (m *Monitor) withCurrentFacts(ctx context.Context, maxAge time.Duration, us
 	defer c.lock.Release(1)
 	if request > c.lastRequest && !m.isReportCacheCurrent(ctx, maxAge) {
 		lastRequest, fingerprint := c.requestCount.Load(), m.circleFingerprint()
-		down := make(chan []string, 1)
-		go func() { down <- m.downServices(ctx) }() // in parallel, because both wait for other boxes
+		services := make(chan rules.Facts, 1)
+		go func() { services <- m.serviceFacts(ctx) }() // in parallel, because both wait for other boxes
 		f, err := m.collectFacts(ctx, 0)
-		f.DownServices = <-down
+		s := <-services
+		f.DownServices, f.UnsavedServices = s.DownServices, s.UnsavedServices
 		if err != nil {
 			return err
 		}
@@ -81,11 +82,11 @@ func (m *Monitor) withCurrentFacts(ctx context.Context, maxAge time.Duration, us
 	return nil
 }
 
-func (m *Monitor) downServices(ctx context.Context) []string {
-	if m.cfg.DownServices == nil {
-		return nil
+func (m *Monitor) serviceFacts(ctx context.Context) (f rules.Facts) {
+	if m.cfg.ServiceFaults != nil {
+		f.DownServices, f.UnsavedServices = m.cfg.ServiceFaults(ctx)
 	}
-	return m.cfg.DownServices(ctx)
+	return f
 }
 
 // isReportCacheCurrent reports whether the cached facts are recent and nothing has changed on this

@@ -76,9 +76,13 @@ func findNoCertificate(s *ruleContext) []finding {
 	return []finding{s.publicNameFinding()}
 }
 
-func findDownServices(s *ruleContext) (found []finding) {
+func findDownServices(s *ruleContext) []finding { return findServices(s, s.DownServices) }
+
+func findUnsavedServices(s *ruleContext) []finding { return findServices(s, s.UnsavedServices) }
+
+func findServices(s *ruleContext, names []string) (found []finding) {
 	for _, space := range s.Circle.Spaces {
-		if slices.Contains(s.DownServices, space.Name) {
+		if slices.Contains(names, space.Name) {
 			f := newFinding("service", space.Name)
 			f.affectedSpaces, f.affectedLogins = []string{space.Name}, space.MemberLogins
 			found = append(found, f)

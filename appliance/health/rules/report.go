@@ -80,9 +80,9 @@ type Facts struct {
 	UnlockRequests []facts.UnlockRequest
 	// UnprotectedBoxes names the boxes that disk encryption cannot protect until a person acts.
 	UnprotectedBoxes []string
-	// DownServices is collected only for alerts and for requested reports, because that takes a
-	// request to every box.
-	DownServices []string
+	// DownServices and UnsavedServices are collected only for alerts and for requested reports,
+	// because that takes a request to every box.
+	DownServices, UnsavedServices []string
 	// Bursts is collected only for alerts. The home page has its own card for them.
 	Bursts []facts.Burst
 	// StoppedDevices is collected only for alerts, for the same reason.

@@ -214,6 +214,7 @@ func publicNameRules() []faultRule {
 		{code: status.CodeCertRenewalOverdue, severity: status.SeverityWarning, find: findOverdueCertRenewal},
 		{code: status.CodeNoCertificate, severity: status.SeverityWarning, find: findNoCertificate},
 		{code: status.CodeServiceDown, severity: status.SeverityWarning, find: findDownServices},
+		{code: status.CodeServiceUnsaved, severity: status.SeverityWarning, find: findUnsavedServices},
 	}
 }
 

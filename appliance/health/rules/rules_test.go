@@ -411,6 +411,8 @@ func publicNameScenarios() map[status.FaultCode]rules.Facts {
 	}
 	serviceDown := healthtest.HealthyFacts(3)
 	serviceDown.Circle.Spaces[1].Name, serviceDown.DownServices = "wiki", []string{"wiki"}
+	serviceUnsaved := serviceDown
+	serviceUnsaved.DownServices, serviceUnsaved.UnsavedServices = nil, []string{"wiki"}
 	burst := healthtest.HealthyFacts(3)
 	burst.Bursts = []facts.Burst{{SpaceName: burst.Circle.Spaces[1].Name, Start: healthtest.Noon, FileCount: 2000}}
 	stopped := healthtest.HealthyFacts(3)
@@ -418,6 +420,7 @@ func publicNameScenarios() map[status.FaultCode]rules.Facts {
 	return map[status.FaultCode]rules.Facts{
 		status.CodeDeviceStopped:    stopped,
 		status.CodeManyFilesChanged: burst,
+		status.CodeServiceUnsaved:   serviceUnsaved,
 		status.CodeServiceDown:      serviceDown,
 		status.CodeRelayNearLimit:   nearLimit,
 		status.CodeTrafficCapNear:   withHold(circlestate.HoldExtraCopies), status.CodeTrafficCapReached: withHold(circlestate.HoldNewContent),

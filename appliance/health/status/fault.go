@@ -202,5 +202,6 @@ const (
 	CodeCertRenewalOverdue    FaultCode = "certificate"
 	CodeNoCertificate         FaultCode = "no-certificate"
 	CodeServiceDown           FaultCode = "service-down"
+	CodeServiceUnsaved        FaultCode = "service-unsaved"
 	CodeRelayNearLimit        FaultCode = "relay-limit"
 )

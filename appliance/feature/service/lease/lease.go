@@ -91,6 +91,7 @@ type RunnerStatus struct {
 	Failure  string      `json:"failure,omitempty"` // how the program exited, with StateFailed
 
 	IsListening bool `json:"listening,omitempty"` // from the last renewal, with StateRunning
+	IsUnsaved   bool `json:"unsaved,omitempty"`   // the data of a hosted program has not been saved for too long
 }
 
 // Bucket is the bucket of a service. [raftnode.Space] implements it.

@@ -190,6 +190,13 @@ func (r *Replica) markClean(id uint64) error {
 	return r.setState(state{IsValid: true, ID: id})
 }
 
+// IsDirty reports whether the directory may hold changes that are not saved.
+func (r *Replica) IsDirty() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.state.Run != 0
+}
+
 // MarkDirty must be called after [Replica.CatchUp], and before the program or the caller changes
 // the directory. It reads no file's content.
 func (r *Replica) MarkDirty() error {

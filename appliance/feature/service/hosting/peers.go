@@ -1,0 +1,88 @@
+package hosting
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"iter"
+	"net/http"
+	"sync"
+	"time"
+
+	"redhen/appliance/public/peerhttp"
+	"redhen/provision/ident"
+)
+
+// Boxes call each other with a POST of JSON to one of these paths at peerEndpoint. The calling box
+// has checked the rights of the user.
+const (
+	peerEndpoint = "service-hosting"
+	statusCall   = "/status"
+	logCall      = "/log"
+	execCall     = "/exec"
+
+	peerTimeout     = 5 * time.Second
+	maxMessageBytes = 2 << 20
+)
+
+func handle[In, Out any](mux *http.ServeMux, path string, local func(context.Context, In) (Out, error)) {
+	mux.HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) {
+		var in In
+		body, err := io.ReadAll(io.LimitReader(r.Body, maxMessageBytes)) // after the body, the server notices a disconnect
+		if err = cmp.Or(err, json.Unmarshal(body, &in)); err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+		} else if out, err := local(r.Context(), in); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		} else {
+			_ = json.NewEncoder(w).Encode(out) // fails only if the other box has disconnected
+		}
+	})
+}
+
+// ask calls local at a box, which may be this one.
+func ask[In, Out any](ctx context.Context, h *Host, box ident.BoxID, path string, in In, local func(context.Context, In) (Out, error)) (out Out, _ error) {
+	if box == h.cfg.Box {
+		return local(ctx, in)
+	}
+	body, _ := json.Marshal(in) // the requests have no types that could fail
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://box"+path, bytes.NewReader(body))
+	if err != nil {
+		return out, err
+	}
+	resp, err := peerhttp.Transport(h.cfg.Network, box, peerEndpoint).RoundTrip(req)
+	if err != nil {
+		return out, err
+	}
+	defer resp.Body.Close()
+	if body, err = io.ReadAll(io.LimitReader(resp.Body, maxMessageBytes)); err == nil && resp.StatusCode != http.StatusOK {
+		err = fmt.Errorf("box %s: %.300s", box.Short(), bytes.TrimSpace(body))
+	}
+	err = cmp.Or(err, json.Unmarshal(body, &out))
+	return out, err
+}
+
+// askAll calls local at all boxes at once, and yields the answers that arrive in time.
+func askAll[In, Out any](ctx context.Context, h *Host, path string, in In, local func(context.Context, In) (Out, error)) iter.Seq2[ident.BoxID, Out] {
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	boxes := []ident.BoxID{h.cfg.Box}
+	for _, link := range h.cfg.Network.LinkStatuses() {
+		boxes = append(boxes, link.Box)
+	}
+	answers, errs := make([]Out, len(boxes)), make([]error, len(boxes))
+	var calls sync.WaitGroup
+	for i, box := range boxes {
+		calls.Go(func() { answers[i], errs[i] = ask(ctx, h, box, path, in, local) })
+	}
+	calls.Wait()
+	return func(yield func(ident.BoxID, Out) bool) {
+		for i, box := range boxes {
+			if errs[i] == nil && !yield(box, answers[i]) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,112 @@
+package hosting
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"redhen/appliance/feature/service/image"
+	"redhen/appliance/feature/service/objects"
+	"redhen/appliance/feature/service/snapshot"
+)
+
+const (
+	housekeepingInterval = 5 * time.Minute
+	pruneInterval        = 6 * time.Hour
+	// minFreeBytes is the free space below which a program's disk counts as full.
+	minFreeBytes = 1 << 20
+)
+
+// isHistoryTaken reports whether a snapshot has failed because another run continues the history.
+func isHistoryTaken(err error) bool {
+	return errors.Is(err, snapshot.ErrConflict) || errors.Is(err, objects.ErrFenced)
+}
+
+// saveUntilExit saves snapshots while the program runs, and returns why it has ended. It kills a
+// program whose data can never be saved.
+func (e *execution) saveUntilExit(stop, held context.Context) error {
+	kill, killNow := context.WithCancelCause(held)
+	defer killNow(nil)
+	running, markEnded := context.WithCancel(held)
+	var background sync.WaitGroup
+	background.Go(func() { killNow(e.keepSaving(running, held)) })
+	background.Go(func() { e.keepHouse(running) })
+	err := e.awaitExit(stop, kill)
+	markEnded()
+	background.Wait()
+	if cause := context.Cause(kill); isHistoryTaken(cause) {
+		return cause
+	}
+	return err
+}
+
+// keepSaving saves snapshots until running is done. An upload in progress continues until saving is
+// done. It returns an error if another run has continued the history.
+func (e *execution) keepSaving(running, saving context.Context) error {
+	pauser := &snapshot.Pauser{Freeze: func(context.Context) error { return e.program.Freeze() }, Thaw: e.program.Thaw}
+	delay := snapshot.NextInterval(snapshot.Result{})
+	for wait(running, delay, nil); running.Err() == nil; wait(running, delay, nil) {
+		start := time.Now()
+		result, err := e.save(saving, pauser)
+		if isHistoryTaken(err) {
+			return err
+		}
+		delay = max(time.Second, snapshot.NextInterval(result)-time.Since(start))
+	}
+	return nil
+}
+
+// save stores one snapshot and updates the status. pauser is nil if the program has ended.
+func (e *execution) save(ctx context.Context, pauser *snapshot.Pauser) (snapshot.Result, error) {
+	start := time.Now()
+	result, err := e.copy.replica.Save(ctx, e.fenced, pauser, e.copy.label(e.target))
+	usage, usageErr := e.copy.data.Usage()
+	e.update(func() {
+		if err != nil && !e.isUnsaved {
+			e.log.Warn("cannot save the data of the service", "err", err)
+			e.output.note("cannot save the data: %v", err)
+		}
+		e.status.UsedBytes, e.status.IsDiskFull = usage.UsedBytes, usageErr == nil && usage.FreeBytes < minFreeBytes
+		if e.isUnsaved = err != nil; e.isUnsaved {
+			e.status.SaveProblem = problemOf(err, ProblemNotSaved)
+		} else {
+			e.savedAt, e.status.SaveProblem = start, ""
+		}
+	})
+	return result, err
+}
+
+// keepHouse does the work that the box with the lease does besides saving, until ctx is done.
+func (e *execution) keepHouse(ctx context.Context) {
+	var lastPrune time.Time
+	for wait(ctx, time.Minute, nil); ctx.Err() == nil; wait(ctx, housekeepingInterval, nil) {
+		outside := e.program.BytesOutsideVolumes()
+		e.update(func() { e.status.BytesOutsideVolumes = outside })
+		err := e.copy.replica.WriteBase(ctx, e.fenced)
+		if time.Since(lastPrune) > pruneInterval {
+			lastPrune, err = time.Now(), errors.Join(err, e.prune(ctx))
+		}
+		if err != nil && ctx.Err() == nil {
+			e.log.Debug("cannot shorten the history of the service", "err", err)
+		}
+	}
+}
+
+// prune deletes old snapshots, and the images that only they needed.
+func (e *execution) prune(ctx context.Context) error {
+	if err := snapshot.Prune(ctx, e.fenced, time.Now()); err != nil {
+		return err
+	}
+	history, err := snapshot.History(ctx, e.fenced)
+	if err != nil {
+		return err
+	}
+	keep := []string{e.target.Service.Program.Image, e.worker.target.Load().Service.Program.Image}
+	for _, label := range snapshot.Labels(history) {
+		if p, err := DecodeLabel(label); err == nil {
+			keep = append(keep, p.Image)
+		}
+	}
+	return image.Prune(ctx, e.fenced, keep)
+}

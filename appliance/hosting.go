@@ -1,0 +1,58 @@
+package appliance
+
+import (
+	"net/netip"
+	"path/filepath"
+	"runtime"
+
+	serviceregistry "redhen/appliance/feature/service"
+	"redhen/appliance/feature/service/hosting"
+	"redhen/appliance/feature/service/objects"
+	"redhen/appliance/health/facts"
+	"redhen/board"
+	"redhen/board/container"
+	"redhen/images/disk/datapart/mkext4"
+	"redhen/provision/ident"
+	"redhen/provision/statedir"
+)
+
+// newProgramHost creates the component that runs the programs of hosted services on this box.
+func (a *Appliance) newProgramHost() *hosting.Host {
+	return hosting.New(hosting.Config{
+		Box: a.boxIdentity.ID, DataDir: a.dataPath, Machine: a.hostingMachine(), Network: a.p2pHost, Logger: a.log,
+		Registry: a.Services(), CircleChanged: a.raftNode.CircleChanged, CircleBarrier: a.raftNode.ReadBarrier,
+		Keeper: func() ident.AccountID { return a.ownRosterEntry().KeeperID },
+		Store:  func(id ident.ShardID) objects.Store { return serviceregistry.Objects(a.raftNode.Space(id)) },
+		Attach: a.serviceHost.Attach,
+		Addresses: func(s serviceregistry.Service) (origin, issuer string, err error) {
+			_, _, err = a.gateway.DomainManager.Settings()
+			return a.serviceOrigin(s.Site), a.oidcIssuer(), err
+		},
+		ProgramNetwork: container.NetworkConfig{IsCircleName: a.gateway.ServesName, HouseAddrs: a.ownAddrs},
+		ServeHTTPS:     a.gateway.ServeVisitors,
+	})
+}
+
+func (a *Appliance) hostingMachine() hosting.Machine {
+	if a.cfg.HostingMachine != nil {
+		return *a.cfg.HostingMachine
+	}
+	return hosting.Machine{
+		Architecture: runtime.GOARCH, MemoryBytes: int64(board.Read(a.cfg.MachineFS).TotalMemory), ReserveMemory: a.cfg.ReserveMemory,
+		Runtime: hosting.NewRuntime(container.Config{
+			ProgramDir: a.cfg.ContainerRuntimeDir, StateDir: filepath.Join(a.dataPath, statedir.ServicesDir),
+			Format: mkext4.CreateForSmallFiles, KeepFreeBytes: 2 * facts.DiskReserveBytes,
+		}),
+	}
+}
+
+// ownAddrs returns the addresses of this box, including those under which other boxes see its house.
+func (a *Appliance) ownAddrs() (addrs []netip.Addr) {
+	for _, addr := range a.p2pHost.Addrs() {
+		addrs = append(addrs, addr.Addr())
+	}
+	return addrs
+}
+
+// ProgramHost returns the component that runs the programs of hosted services on this box.
+func (a *Appliance) ProgramHost() *hosting.Host { return a.programHost }
