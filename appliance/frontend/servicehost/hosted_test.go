@@ -304,7 +304,7 @@ func TestHosted_HasOneHistoryAfterACutLine(t *testing.T) {
 			time.Sleep(100 * time.Millisecond)
 		}
 		if e.runtime(e.oak).Running() != 0 {
-			t.Fatal("two programs run at once", strings.Join(e.oak.Log.LinesContaining("service=notes"), "\n"), strings.Join(e.mill.Log.LinesContaining("service=notes"), "\n"), time.Now(), e.status(e.oak))
+			t.Fatal("two programs run at once")
 		}
 		e.expect(e.mill, "late", "")
 		e.write(e.mill, "post", "continued")

@@ -76,7 +76,9 @@ func (w *worker) setTarget(t target) {
 
 // run hosts the service until the worker is stopped.
 func (w *worker) run() {
+	start := time.Now()
 	s := &supervisor.Supervisor{Call: w.call, Execute: w.execute, Runs: w.cfg.runFile(w.id), Logger: w.log}
+	s.Uptime = func() time.Duration { return time.Since(start) } // a box is never suspended
 	w.runner = w.cfg.Attach(Attachment{
 		Service: func() service.Service { return w.target.Load().Service }, Dial: s.DialProgram,
 		IsUnsaved: func() bool { return w.currentStatus().SavedAgo >= MaxUnsavedTime },

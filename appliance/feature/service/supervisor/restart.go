@@ -54,7 +54,7 @@ func (s *Supervisor) keepRunning(stop, kill context.Context, g Grant) {
 		if stop.Err() != nil || kill.Err() != nil || errors.Is(err, ErrRestart) {
 			continue
 		}
-		if s.backoff.recordFailure(s.uptime(), err) {
+		if s.backoff.recordFailure(s.Uptime(), err) {
 			s.failure.Store(fmt.Sprintf("%.200s", err))
 			s.renewSoon()
 		}

@@ -23,7 +23,7 @@ var (
 	errLeaseLost    = errors.New("another runner has taken the lease")
 )
 
-// Supervisor runs the program whenever it holds the lease. All exported fields are required.
+// Supervisor runs the program whenever it holds the lease. Only Uptime is optional.
 type Supervisor struct {
 	// Call sends a request to the box. Calls do not overlap.
 	Call func(lease.Request) (tunnel.Reply, error)
@@ -33,9 +33,10 @@ type Supervisor struct {
 	Execute func(stop, kill context.Context, g Grant) error
 	Runs    Runs
 	Logger  *slog.Logger
+	// Uptime is a monotonic clock. Nil means one that also advances while the machine is suspended.
+	Uptime func() time.Duration
 
-	uptime       func() time.Duration // a monotonic clock that also advances during suspend
-	secret       string               // of the S3 access keys; it is never stored
+	secret       string // of the S3 access keys; it is never stored
 	lastRan      time.Time
 	lastProblem  string // the last error of Call, which is logged only once
 	isPortClosed bool   // at the last renewal
@@ -74,8 +75,8 @@ type Grant struct {
 // Run supervises until ctx is done. It then stops the program, releases the lease and returns nil.
 // It returns [tunnel.ErrRefused] and [tunnel.ErrWrongBox] from Call, and the errors of Runs.
 func (s *Supervisor) Run(ctx context.Context) error {
-	if s.uptime == nil {
-		s.uptime = uptime
+	if s.Uptime == nil {
+		s.Uptime = uptime
 	}
 	s.secret, s.lastRan, s.renewNow = rand.Text(), s.Runs.LastUsed(), make(chan struct{}, 1)
 	for ctx.Err() == nil {
@@ -94,9 +95,9 @@ func (s *Supervisor) Run(ctx context.Context) error {
 func (s *Supervisor) send(req lease.Request) (Grant, error) {
 	req.Secret, req.LastRan = s.secret, max(0, s.lastRan.Unix())
 	req.IsListening = req.Op == lease.OpRenew && s.isListening()
-	expiry := s.uptime() + lease.Duration
+	expiry := s.Uptime() + lease.Duration
 	reply, err := s.Call(req)
-	if err == nil && s.uptime() >= expiry {
+	if err == nil && s.Uptime() >= expiry {
 		err = errLeaseExpired
 	}
 	switch {
@@ -162,9 +163,9 @@ func (s *Supervisor) useLease(ctx context.Context, g Grant) error {
 	}
 	s.backoff.recordHandOver()
 	s.Logger.Error("the program keeps failing; leaving the service to other runners", "retry_in", maxRestartDelay)
-	until := s.uptime() + maxRestartDelay
+	until := s.Uptime() + maxRestartDelay
 	report := lease.Request{Op: lease.OpReportFailure, RunID: g.RunID, Failure: failure.Error()}
-	_, err := s.poll(ctx, report, func(Grant) bool { return s.uptime() >= until })
+	_, err := s.poll(ctx, report, func(Grant) bool { return s.Uptime() >= until })
 	return err
 }
 
@@ -216,7 +217,7 @@ func (s *Supervisor) keepRenewing(ctx context.Context, g Grant, expiry *atomic.I
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-s.renewNow:
-		case <-time.After(sentAt + lease.RenewInterval - s.uptime()):
+		case <-time.After(sentAt + lease.RenewInterval - s.Uptime()):
 		}
 		req.Failure, _ = s.failure.Load().(string)
 		if g, err = s.poll(ctx, req, func(Grant) bool { return true }); err != nil {
@@ -237,7 +238,7 @@ func (s *Supervisor) renewSoon() {
 // suspended.
 func (s *Supervisor) awaitExpiry(ctx context.Context, expiry *atomic.Int64) error {
 	for {
-		left := time.Duration(expiry.Load()) - s.uptime()
+		left := time.Duration(expiry.Load()) - s.Uptime()
 		if left <= 0 {
 			return errLeaseExpired
 		}

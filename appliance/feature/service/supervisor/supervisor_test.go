@@ -150,7 +150,7 @@ func (r *testRunner) start() {
 	boot := time.Now()
 	s := &Supervisor{Call: r.call, Execute: r.execute, Runs: r, Logger: slog.New(slog.DiscardHandler)}
 	r.supervisor = s
-	s.uptime = func() time.Duration { return time.Since(boot) + time.Duration(r.suspendedFor.Load()) }
+	s.Uptime = func() time.Duration { return time.Since(boot) + time.Duration(r.suspendedFor.Load()) }
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
