@@ -199,9 +199,11 @@ func TestProgramRecords_StoreWorksAtEveryBoxAndOutlivesInstaller(t *testing.T) {
 	withDatedCircle(t, []string{"anna", "bela"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		t, ctx := v.t, v.t.Context()
 		h := hostedRecords{t, "wiki", mustAccountID(t, boxes[0], "robin"), ident.NewShardID()}
-		must(t, boxes[0].Sites().CreateSpace(ctx, circlestate.Space{
+		replicas, err := boxes[0].RaftNode().InitialReplicas(h.id, h.manager, 1)
+		must(t, err)
+		must(t, boxes[0].Sites().CommitCommand(ctx, circlestate.Command{CreateSpace: &circlestate.SpaceSpec{Replicas: replicas, Space: circlestate.Space{
 			ID: h.id, Name: h.name, Title: h.name, OwnerID: h.manager, DesiredCopyCount: 1, Bucket: &circlestate.Bucket{}, Site: &circlestate.Site{Service: &circlestate.Service{}},
-		}))
+		}}}))
 		must(t, h.install(boxes[0], secretVariable("KEY", "secret")))
 		boxes[0].LoggedInBrowser("anna").Get("/circle/end?who=robin").WantText("@sites.after.hosted")
 		must(t, boxes[0].Circle().RemoveAccount(ctx, "robin"))

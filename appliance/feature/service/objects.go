@@ -13,6 +13,7 @@ import (
 	"redhen/appliance/feature/service/objects"
 	"redhen/appliance/feature/spaceprovider"
 	"redhen/appliance/files/space"
+	"redhen/provision/sleep"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 )
@@ -131,8 +132,17 @@ func (s spaceStore) List(ctx context.Context, prefix, after string) iter.Seq2[ob
 	}
 }
 
+// Barrier makes limited attempts, because an attempt fails or never ends if the replica moves from
+// this box to another one meanwhile.
 func (s spaceStore) Barrier(ctx context.Context) error {
-	return translateStoreError(s.space.Barrier(ctx))
+	for {
+		attemptCtx, cancel := context.WithTimeout(ctx, 10*time.Second)
+		err := s.space.Barrier(attemptCtx)
+		cancel()
+		if !errors.Is(err, raftnode.ErrPartitioned) && !errors.Is(err, context.DeadlineExceeded) || sleep.For(ctx, 100*time.Millisecond) != nil {
+			return translateStoreError(err)
+		}
+	}
 }
 
 func translateStoreError(err error) error {
