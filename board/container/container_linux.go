@@ -182,7 +182,8 @@ func (c *Container) Thaw() error {
 }
 
 // Exec runs a command in the container, with the program's user, environment and limits, and returns
-// its exit code. It kills the command when ctx is done or after an hour. stdin may be nil.
+// its exit code. It kills the command when ctx is done or after an hour. stdin may be nil or
+// block, but output must not block for ever.
 func (c *Container) Exec(ctx context.Context, args []string, stdin io.Reader, output io.Writer) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, execTimeout)
 	defer cancel()

@@ -173,6 +173,12 @@ func TestContainer_FreezesAndRunsCommands(t *testing.T) {
 	if code, err := s.Exec(t.Context(), []string{"/probe", "stdin", "exit 7"}, strings.NewReader("typed"), &out); code != 7 || err != nil || out.String() != "ok typed\n" {
 		t.Errorf("exit code %d, %v, output %q", code, err, &out)
 	}
+	// The last output is still in the pipe when the command ends.
+	out.Reset()
+	long := strings.Repeat("x", 200<<10)
+	if _, err := s.Exec(t.Context(), []string{"/probe", "stdin"}, strings.NewReader(long), &out); err != nil || out.String() != "ok "+long+"\n" {
+		t.Errorf("%v, %d bytes of output", err, out.Len())
+	}
 	_, err := s.Exec(t.Context(), []string{"missing"}, nil, io.Discard)
 	wantErr(t, err, container.ErrCannotStart)
 

@@ -1,6 +1,7 @@
 package container
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,9 @@ import (
 
 	"golang.org/x/sys/unix"
 )
+
+// maxPipeBytes is the most that a process without privileges can make a pipe hold (pipe(7)).
+const maxPipeBytes = 1 << 20
 
 // crunProcess is a run of crun that waits for one process in the container.
 type crunProcess struct {
@@ -80,28 +84,35 @@ func (p *crunProcess) start() error {
 		input.Close()
 	}()
 	var copying sync.WaitGroup
-	copying.Go(func() { copySlowly(p.output, r) })
+	copying.Go(func() { copyOutput(cmp.Or(p.output, io.Discard), r) })
 	go func() {
 		defer close(p.exited)
 		defer r.Close()
-		p.cmd.Wait()                                   // ProcessState has the result
-		r.SetReadDeadline(time.Now().Add(time.Second)) // a process in the background may keep the pipe
+		p.cmd.Wait()                  // ProcessState has the result
+		r.SetReadDeadline(time.Now()) // a process in the background may keep the pipe open
 		copying.Wait()
 	}()
 	return nil
 }
 
-// copySlowly copies at most 1 MB a second, so that a program cannot keep redhen busy with output.
-func copySlowly(w io.Writer, r io.Reader) {
+// copyOutput copies at most 1 MB a second, so that a program cannot keep redhen busy. After the
+// pipe's deadline, it copies only what the pipe already holds.
+func copyOutput(w io.Writer, pipe *os.File) {
 	for buffer := make([]byte, 32<<10); ; {
-		n, err := r.Read(buffer)
+		n, err := pipe.Read(buffer)
 		if err != nil {
-			return
+			break
 		}
-		if w != nil {
-			w.Write(buffer[:n]) // a failing log must not stop the program
-		}
+		w.Write(buffer[:n]) // a failing log must not stop the program
 		time.Sleep(max(time.Duration(n)*time.Microsecond, time.Millisecond))
+	}
+	if raw, err := pipe.SyscallConn(); err == nil {
+		raw.Control(func(fd uintptr) { // the descriptor does not block
+			rest := make([]byte, maxPipeBytes)
+			if n, _ := unix.Read(int(fd), rest); n > 0 {
+				w.Write(rest[:n])
+			}
+		})
 	}
 }
 

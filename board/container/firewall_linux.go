@@ -2,6 +2,7 @@ package container
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -132,7 +133,9 @@ func removeRules(link string) error {
 	defer tablesMu.Unlock()
 	var conn nftables.Conn
 	tables, err := conn.ListTablesOfFamily(nftables.TableFamilyINet)
-	if err != nil {
+	if errors.Is(err, unix.EPROTONOSUPPORT) || errors.Is(err, unix.EINVAL) {
+		return nil // the kernel has no nftables, so it has no rules
+	} else if err != nil {
 		return fmt.Errorf("list firewall tables: %w", err)
 	}
 	isLast := !slices.ContainsFunc(tables, func(t *nftables.Table) bool { return t.Name != link && strings.HasPrefix(t.Name, linkPrefix) })

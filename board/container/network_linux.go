@@ -47,7 +47,8 @@ type Network struct {
 	close            func() error
 }
 
-// Connect creates the network for the containers on a disk, and serves DNS in it.
+// Connect creates the network for the containers on a disk, and serves DNS in it. A disk has at
+// most one network at a time.
 func (r *Runtime) Connect(d *Disk, cfg NetworkConfig) (*Network, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	n := &Network{cfg: cfg, ctx: ctx}

@@ -116,16 +116,18 @@ func cleanUpIfAbandoned(id string) error {
 
 // removeLeftovers removes the kernel objects of a runtime. The firewall stays unless all programs
 // have ended, and the runtime's directory stays until everything else is gone.
-func removeLeftovers(id string) error {
+func removeLeftovers(id string) (err error) {
 	dir := filepath.Join(runRoot, id)
 	for _, name := range subdirectories(dir) {
 		key := id + "-" + name
-		if err := cgroup(key).remove(); err != nil {
-			return err
+		killErr := cgroup(key).remove()
+		if killErr == nil {
+			err = errors.Join(err, disconnect(key))
 		}
-		if err := errors.Join(disconnect(key), removeBundle(dir+"/"+name+"/bundle"), unmountAndRemove(dir+"/"+name+"/disk")); err != nil {
-			return err
-		}
+		err = errors.Join(err, killErr, removeBundle(dir+"/"+name+"/bundle"), unmountAndRemove(dir+"/"+name+"/disk"))
+	}
+	if err != nil {
+		return err
 	}
 	return os.RemoveAll(dir)
 }

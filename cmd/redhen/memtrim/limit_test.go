@@ -29,3 +29,11 @@ func TestAvailableMemory_ReturnsSmallestLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestMemoryLimit_LeavesReservedMemory(t *testing.T) {
+	for _, tc := range []struct{ have, reserved, want int64 }{{1000, 0, 600}, {1000, 500, 300}, {1000, 2000, 240}, {200, 100, 120}} {
+		if got := memoryLimit(tc.have<<20, tc.reserved<<20); got != tc.want<<20 {
+			t.Errorf("%+v (in MiB): got %d bytes", tc, got)
+		}
+	}
+}

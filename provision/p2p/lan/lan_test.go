@@ -32,6 +32,7 @@ func TestInterfaces_ClassifyAddresses(t *testing.T) {
 		atHome, onLink bool
 	}{
 		{"a phone by IPv4", home, "192.168.178.20", true, true},
+		{"a hosted program", home, "241.1.2.3", false, false},
 		{"a phone behind another router of the house", home, "192.168.1.20", true, false},
 		{"a house that a route joins to this one", home, "10.3.0.20", true, false},
 		{"the same by IPv6", home, "fd00:8::20", true, false},

@@ -148,3 +148,18 @@ func BenchmarkCreate(b *testing.B) {
 		})
 	}
 }
+
+// The last group of the second size has room only for the inodes of [Create].
+func TestCreateForSmallFiles_PassesE2fsck(t *testing.T) {
+	testtier.LongOnly(t) // needs e2fsprogs
+	for size, inodes := range map[int64]string{MinSize: "/16384 files", groupBytes + 2<<20: "/16384 files", 4 << 30: "/524288 files"} {
+		f, err := os.Create(filepath.Join(t.TempDir(), "disk"))
+		if err := errors.Join(err, f.Truncate(size), CreateForSmallFiles(f, size, "test"), f.Close()); err != nil {
+			t.Fatal(err)
+		}
+		out, err := exec.Command(testtier.RequireTool(t, "e2fsck"), "-fn", f.Name()).CombinedOutput()
+		if err != nil || complaint.Match(out) || !strings.Contains(string(out), inodes) {
+			t.Errorf("%d bytes: %v\n%s", size, err, out)
+		}
+	}
+}
