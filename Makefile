@@ -233,6 +233,7 @@ night-network: ## Run boxes behind the kernel's NAT, with public names, certific
 night-vm: ## Install the Debian package; boot, update and damage the images in virtual machines
 	GO=$(GO) .ci/try-install
 	$(NIGHT) -parallel 2 -skip '^TestEncryption_' ./images/vmtest
+	$(NIGHT) ./images/vmtest/containerlab
 
 night-homes: ## Give a Raspberry Pi to a second home behind NAT, burn the first home, and find all photos
 	$(NIGHT) -v ./cmd/redhen/e2e/pihomes

@@ -79,12 +79,18 @@ func slotBootFiles(ctx context.Context, c *Config) (fileContentsByName, error) {
 	return f, nil
 }
 
+// PiMemoryCgroupArg undoes cgroup_disable=memory, which the Raspberry Pi's device trees put at the
+// start of the command line. An update brings its own command line, so older cards get it too.
+const PiMemoryCgroupArg = "cgroup_enable=memory"
+
 // kernelCmdlines returns the kernel command lines of an image.
 func kernelCmdlines(c *Config) bundle.KernelCmdlines {
 	line := func(s layout.Slot, consoles ...string) string {
 		args := layout.Cmdline(c.Board, s, consoles...)
 		if c.Board.HasDebianKernel() {
 			args += " " + layout.InitramfsKernelArg(s)
+		} else {
+			args += " " + PiMemoryCgroupArg
 		}
 		return strings.TrimSpace(args + " " + c.ExtraKernelArgs)
 	}

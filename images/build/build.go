@@ -55,8 +55,8 @@ type Config struct {
 	// the build uses a default store, which falls back to Debian's current version of a package
 	// when the pinned version is no longer available.
 	DebianPackageStore *debian.PackageStore
-	// MinimalImage omits firmware and everything for Wi-Fi, and leaves the root file system
-	// uncompressed. That is enough for a virtual machine that only has to boot.
+	// MinimalImage omits firmware and everything for Wi-Fi and containers, and leaves the root file
+	// system uncompressed. That is enough for a virtual machine that only has to boot.
 	MinimalImage bool
 	// ExtraKernelArgs is appended to the kernel command lines.
 	ExtraKernelArgs string
@@ -169,6 +169,9 @@ func createRootTree(ctx context.Context, c Config, dir string) error {
 	}
 	if c.MinimalImage {
 		return nil
+	}
+	if err := c.DebianPackageStore.AddContainerRuntime(ctx, c.Board.Arch(), dir); err != nil {
+		return err
 	}
 	return c.DebianPackageStore.AddWifiFiles(ctx, c.Board, dir)
 }

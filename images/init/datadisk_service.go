@@ -50,6 +50,7 @@ func runDataDiskService() {
 	if !waitForRedhenExit(root, redhenShutdownTimeout, func(int) {}) {
 		waitForRedhenExit(root, redhenKillTimeout, killGroup)
 	}
+	cleanUpContainers()
 	if err := disk.UnmountForShutdown(layout.StateDir, layout.DataDiskMountDir); err != nil {
 		log.Print(err)
 	}

@@ -74,6 +74,7 @@ func main() {
 	}
 	report.recordOutcome(s)
 	if s.canRunRedhen() {
+		go cleanUpContainersPeriodically() // runs until shutdown
 		s.monitorDisks()
 		s.runWatchdog(hung)
 	}
@@ -122,6 +123,7 @@ func (s *bootState) services() []*gokrazy.Service {
 		return all
 	}
 	cmd := exec.Command(redhenPath, "run", "--state", layout.StateDir, "--http", ":80", "--boot", layout.BootDir, "--wifi", "--panel")
+	cmd.Args = append(cmd.Args, containerRuntimeArgs()...)
 	if d := layout.VoterPromotionDelayFromCmdline(s.kernelCmdline()); d > 0 {
 		cmd.Args = append(cmd.Args, "--promote-after", d.String())
 	}

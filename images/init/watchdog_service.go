@@ -28,6 +28,7 @@ func (s *bootState) stopRedhen() error {
 	if !waitForRedhenExit(s.rootFS, redhenKillTimeout, killGroup) {
 		return errors.New("stop redhen: the process does not exit")
 	}
+	cleanUpContainers()
 	return nil
 }
 

@@ -1,7 +1,7 @@
 // Package debian extracts the files that an image needs from Debian packages: the kernel with its
-// modules, firmware, U-Boot, the Wi-Fi programs with their libraries, and the wireless regulatory
-// database. Each package is pinned by version and hash in pins.txt. apt downloads the packages from
-// the mirror that the build machine already uses.
+// modules, firmware, U-Boot, the Wi-Fi programs and the container runtime with their libraries, and
+// the wireless regulatory database. Each package is pinned by version and hash in pins.txt. apt
+// downloads the packages from the mirror that the build machine already uses.
 package debian
 
 import (

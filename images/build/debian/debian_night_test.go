@@ -25,7 +25,10 @@ func TestAddWifi_IncludesAllLibrariesAndFirmware(t *testing.T) {
 		if err := s.AddWifiFiles(t.Context(), board, tree); err != nil {
 			t.Fatal(err)
 		}
-		for _, program := range []string{"usr/sbin/wpa_supplicant", "usr/sbin/hostapd"} {
+		if err := s.AddContainerRuntime(t.Context(), arch, tree); err != nil {
+			t.Fatal(err)
+		}
+		for _, program := range []string{"usr/sbin/wpa_supplicant", "usr/sbin/hostapd", "usr/libexec/containers/crun"} {
 			checkLibrariesPresent(t, tree, arch, program, map[string]bool{})
 		}
 		if _, err := os.Stat(filepath.Join(tree, "lib/firmware/regulatory.db")); err != nil {

@@ -35,7 +35,7 @@ func BootModules(arch string) []string {
 // adapters whose firmware [adapterFirmwareFiles] lists or that need none, and Broadcom's, whose
 // firmware a user can add.
 func SystemModules(arch string, wifi bool) []string {
-	patterns := slices.Concat(BootModules(arch), strings.Fields(`
+	patterns := slices.Concat(BootModules(arch), ContainerModules(), strings.Fields(`
 		fs/ext4 fs/fat fs/exfat fs/hfsplus fs/nls/nls_cp437 fs/nls/nls_ascii fs/nls/nls_utf8
 		crypto !crypto/tcrypt !crypto/async_tx !crypto/xor
 		arch/x86/crypto/aesni-intel arch/x86/crypto/crc32c-intel arch/arm64/crypto/aes-*

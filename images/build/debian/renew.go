@@ -38,7 +38,7 @@ func GeneratePinsFile(ctx context.Context, s *PackageStore) (string, error) {
 // whose name contains its version. The kernel's metapackage is in no image, but its pin shows when
 // Debian has a newer kernel.
 func packageNames(arch string) []string {
-	names := append(packagesOf(slices.Concat(wifiFiles(arch, true), adapterFirmwareFiles())), kernelMetapackage(arch))
+	names := append(packagesOf(slices.Concat(wifiFiles(arch, true), adapterFirmwareFiles(), containerFiles(arch))), kernelMetapackage(arch))
 	if arch == "arm64" {
 		names = append(names, RockchipUBootPackage)
 	}
