@@ -170,9 +170,11 @@ func (f *floodTarget) createBucket(login, name string) api.AccessKey {
 // createCalendarLink returns the path of a link to a new calendar with events of 200 kB.
 func (f *floodTarget) createCalendarLink(browser *pagetest.Browser, title string, events int) string {
 	settings := html.UnescapeString(browser.PostForm("/calendar/create", "id", title, "title", title).Matches(`action="(/calendar/settings[^"]*)"`)[0])
+	link, err := url.Parse(settings)
+	must(f.t, err)
 	for i := range events {
 		event := fmt.Sprintf("BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:test\r\nBEGIN:VEVENT\r\nUID:%d\r\nDTSTAMP:20260101T000000Z\r\nDTSTART:20260101T100000Z\r\nDESCRIPTION:%s\r\nEND:VEVENT\r\nEND:VCALENDAR\r\n", i, strings.Repeat("x", 200_000))
-		browser.Do("PUT", fmt.Sprintf("/remote.php/dav/calendars/ada/%s/%d.ics", title, i), strings.NewReader(event),
+		browser.Do("PUT", fmt.Sprintf("/remote.php/dav/calendars/ada/%s/%d.ics", link.Query().Get("in"), i), strings.NewReader(event),
 			"Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte("ada:"+password))).WantStatus(http.StatusCreated)
 	}
 	return browser.PostForm(settings, "what", "link").Matches(`>http://[^/]*(/[^<]*)</textarea>`)[0]
