@@ -12,6 +12,7 @@ require (
 	github.com/diskfs/go-diskfs v1.9.4 // partition tables and FAT32 for images and first boot; reads the squashfs from which installed boxes extract their binary
 	github.com/fxamacker/cbor/v2 v2.9.6 // deterministic CBOR with decoding limits, for all records on disk and on the wire
 	github.com/gabriel-vasile/mimetype v1.4.16 // detects a file's type from its first bytes
+	github.com/go-jose/go-jose/v4 v4.1.4 // signs and verifies the ID tokens of OpenID Connect
 	github.com/go-webauthn/webauthn v0.18.2 // verifies passkey registrations and logins
 	github.com/gogs/chardet v0.0.0-20211120154057-b7413eaefb8f // ICU's statistics for guessing legacy encodings; unchanged since 2021, but these encodings are frozen too, and it only ranks our own candidates
 	github.com/gokrazy/firmware v0.0.0-20261117115341-d8b761d7b4ca // Raspberry Pi boot firmware
@@ -112,7 +113,6 @@ require (
 	github.com/elliotwutingfeng/asciiset v0.0.0-20260129054604-cfde2086bc57 // indirect
 	github.com/filecoin-project/go-clock v0.1.0 // indirect
 	github.com/flynn/noise v1.1.0 // indirect
-	github.com/go-jose/go-jose/v4 v4.1.4 // indirect
 	github.com/go-json-experiment/json v0.0.0-20260213210345-44df1a37e875 // indirect
 	github.com/go-logr/logr v1.4.3 // indirect
 	github.com/go-logr/stdr v1.2.2 // indirect

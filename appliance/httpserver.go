@@ -18,6 +18,7 @@ import (
 	"redhen/appliance/docs"
 	"redhen/appliance/feature/activity"
 	"redhen/appliance/feature/activity/dailymail"
+	"redhen/appliance/feature/service/email"
 	"redhen/appliance/feature/service/hosting"
 	"redhen/appliance/feature/service/tunnel"
 	"redhen/appliance/feature/sharelink"
@@ -65,6 +66,7 @@ type frontends struct {
 	oidcProvider     *oidc.Provider
 	serviceHost      *servicehost.Host
 	programHost      *hosting.Host
+	serviceEmails    *email.Addresses
 	dailyMail        *dailymail.Mailer
 	dataDisks        *dataDiskManager    // nil unless the box runs from an SD card
 	frontendServices sharedServices      // used by both the web UI and the Nextcloud frontend
@@ -167,7 +169,7 @@ func (a *Appliance) newNetworkHandler(ctx context.Context) http.Handler {
 	mux.HandleFunc("GET /healthz", a.handleHealthz)
 	mux.Handle("/live/", cancelRequestsOnDone(ctx, a.webServer)) // these long-lived requests would delay shutdown
 	mux.Handle("/", a.withAPI(a.webServer))
-	handler := a.withSiteIsolation(a.nextcloudHandler.Middleware(integrity.Handler(routeDAVDiscovery(davHandler, docs.WithManual(mux)))))
+	handler := a.withSiteIsolation(a.nextcloudHandler.Middleware(integrity.Handler(oidc.WithPreflight(routeDAVDiscovery(davHandler, docs.WithManual(mux))))))
 	handler = a.frontendServices.devices.Middleware(handler)
 	return a.gateNetworkHandler(a.delayUntilLogApplied(ctx, a.routeS3(a.gateway.RouteByHost(handler, http.HandlerFunc(a.webServer.ServeComingSoon), a.isAppRequest))))
 }

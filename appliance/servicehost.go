@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	serviceregistry "redhen/appliance/feature/service"
+	"redhen/appliance/feature/service/email"
 	"redhen/appliance/feature/service/lease"
 	"redhen/appliance/feature/site"
 	"redhen/appliance/frontend/api/ops"
@@ -32,6 +33,7 @@ func (a *Appliance) servicesFeature() feature {
 		pages := &servicesui.Pages{Services: a.serviceConsole()}
 		f.jobs = append(f.jobs, a.programHost.Run) // as a job, it can save the programs' data during shutdown
 		f.pages = []page.Routes{pages.Routes(), siteloginui.AuthorizeRoutes(a.oidcProvider)}
+		f.pages = append(f.pages, siteloginui.EmailPages{Services: a.Services(), Addresses: a.serviceEmails}.Routes())
 	}
 	return f
 }
@@ -80,9 +82,13 @@ const oidcPeerEndpoint = "oidc"
 
 // openOIDCProvider creates the OpenID Connect provider, with which users log in to services.
 func (a *Appliance) openOIDCProvider() {
+	a.serviceEmails = email.New(email.Config{
+		Issuer: a.oidcIssuer, Vault: a.gateway.Vault, Authenticator: a.authenticator, ViewCircleState: a.raftNode.ViewCircleState,
+		MailSettings: a.alertNotifier.MailSettings, SendMail: a.cfg.SendMail,
+	})
 	a.oidcProvider = oidc.New(oidc.Config{
 		Box: a.boxIdentity.ID, Issuer: a.oidcIssuer, Services: a.Services(), Authenticator: a.authenticator, Vault: a.gateway.Vault,
-		ViewCircleState: a.raftNode.ViewCircleState, Now: a.raftNode.AgreedTime, Logger: a.log,
+		ViewCircleState: a.raftNode.ViewCircleState, Revocations: a.sessionRevocations, Emails: a.serviceEmails, Now: a.raftNode.AgreedTime, Logger: a.log,
 		IsLeader:      func(ctx context.Context) bool { return a.gateway.CircleLeader(ctx) == a.boxIdentity.ID },
 		PeerTransport: func(box ident.BoxID) http.RoundTripper { return peerhttp.Transport(a.p2pHost, box, oidcPeerEndpoint) },
 	})

@@ -104,17 +104,22 @@ func (c oidcClient) authorize(s *appliancetest.Browser, overrides ...string) pag
 }
 
 type tokenResponse struct {
-	Error       string `json:"error"`
-	IDToken     string `json:"id_token"`
-	AccessToken string `json:"access_token"`
+	Error        string `json:"error"`
+	IDToken      string `json:"id_token"`
+	AccessToken  string `json:"access_token"`
+	RefreshToken string `json:"refresh_token"`
 }
 
-func (c oidcClient) redeem(box *appliancetest.Box, code string, overrides ...string) (r tokenResponse) {
+func (c oidcClient) redeem(box *appliancetest.Box, code string, overrides ...string) tokenResponse {
 	form := encodePairs(append([]string{"grant_type", "authorization_code", "code", code, "redirect_uri", wikiCallback}, overrides...)...)
-	header := []string{"Content-Type", "application/x-www-form-urlencoded"}
-	if !slices.Contains(overrides, "client_secret") {
-		header = append(header, "Authorization", basicAuth(c.id, c.secret))
+	if slices.Contains(overrides, "client_secret") {
+		return c.requestTokens(box, form)
 	}
+	return c.requestTokens(box, form, "Authorization", basicAuth(c.id, c.secret))
+}
+
+func (c oidcClient) requestTokens(box *appliancetest.Box, form string, header ...string) (r tokenResponse) {
+	header = append(header, "Content-Type", "application/x-www-form-urlencoded")
 	got := newHTTPSSession(c.t, box).Do("POST", oidc.TokenPath, strings.NewReader(form), header...)
 	if err := json.Unmarshal([]byte(got.Body), &r); err != nil || (got.StatusCode == http.StatusOK) != (r.Error == "") {
 		c.t.Errorf("token response: %d %s", got.StatusCode, got.Body)
@@ -169,13 +174,13 @@ func TestOIDC_WorksAcrossHouses(t *testing.T) {
 }
 
 func (c oidcClient) checkTokenAtAnotherHouse(robin *appliancetest.Browser, tokenBox, keysBox *appliancetest.Box) {
-	wrongAccount := submitLogin(robin, c.authorize(robin, "nonce", "n-1"), "bela")
+	wrongAccount := submitLogin(robin, c.authorize(robin, "nonce", "n-1", "scope", "openid profile email groups"), "bela")
 	consent := switchAccount(robin, wrongAccount, "robin").WantText("Log in to “wiki”?", "run by The person anna")
 	tokens := c.redeem(tokenBox, c.callback(submitConsent(robin, consent), "code"))
 	got, id := c.verify(keysBox, tokens), string(mustAccountID(c.t, tokenBox, "robin"))
 	now := float64(time.Now().Unix())
 	want := map[string]any{
-		"iss": appliancetest.OIDCIssuer, "aud": "wiki", "nonce": "n-1", "iat": now, "exp": now + 600, "auth_time": now,
+		"iss": appliancetest.OIDCIssuer, "aud": "wiki", "nonce": "n-1", "sid": got["sid"], "iat": now, "exp": now + 600, "auth_time": now,
 		"sub": id, "preferred_username": "robin", "name": "The person robin", "email": id + "@hens.test", "email_verified": true, "groups": []any{},
 	}
 	if diff := cmp.Diff(want, got, cmp.Comparer(func(a, b float64) bool { return max(a-b, b-a) < 30 })); diff != "" {
@@ -244,7 +249,9 @@ func (c oidcClient) checkPromptAndMaxAge(robin *appliancetest.Browser) {
 	submitConsent(robin, navigate(robin, "POST", oidc.AuthorizePath, c.authQuery()))
 	c.callback(c.authorize(robin, "prompt", "none"), "code")
 	c.wantError("declining", c.authorize(robin, "prompt", "consent").Matches(`href="https://wiki[^"]*error=(\w+)`)[0], "access_denied")
-	for _, params := range [][]string{{"max_age", "9999"}, {"max_age", "30"}, {"max_age", "0"}, {"prompt", "login"}} {
+	c.callback(c.authorize(robin, "max_age", "30"), "code")
+	time.Sleep(time.Minute)
+	for _, params := range [][]string{{"max_age", "30"}, {"max_age", "0"}, {"prompt", "login"}} {
 		loggedIn := time.Now().Unix()
 		c.callback(submitLogin(robin, c.authorize(robin, params...).WantText("enter your password"), "robin"), "code")
 		time.Sleep(time.Minute)
@@ -293,7 +300,8 @@ func (c oidcClient) checkTokenErrors(robin *appliancetest.Browser, other oidcCli
 		{"wrong secret", nil, []string{"client_id", c.id, "client_secret", other.secret}, "invalid_client"},
 		{"another client", nil, []string{"client_id", other.id, "client_secret", other.secret}, "invalid_grant"},
 		{"two client IDs", nil, []string{"client_id", other.id}, "invalid_request"},
-		{"refresh", nil, []string{"grant_type", "refresh_token"}, "unsupported_grant_type"},
+		{"no refresh token", nil, []string{"grant_type", "refresh_token"}, "invalid_request"},
+		{"another grant type", nil, []string{"grant_type", "password"}, "unsupported_grant_type"},
 		{"no code", nil, []string{"code", ""}, "invalid_request"},
 		{"unknown code", nil, []string{"code", "a.b"}, "invalid_grant"},
 		{"another redirect URI", nil, []string{"redirect_uri", "https://wiki.example/"}, "invalid_grant"},
@@ -309,7 +317,7 @@ func (c oidcClient) checkTokenErrors(robin *appliancetest.Browser, other oidcCli
 	}
 	c.wantError("an evicted code", c.redeem(box, codes[0]).Error, "invalid_grant")
 	token := c.redeem(box, codes[1]).AccessToken
-	c.userInfo(box, token).WantText("robin")
+	c.userInfo(box, token).WantStatus(http.StatusOK)
 	c.userInfo(box, strings.Replace(token, c.id, other.id, 1)).WantText("invalid_token")
 	time.Sleep(oidc.CodeLifetime)
 	c.wantError("an expired code", c.redeem(box, codes[2]).Error, "invalid_grant")
@@ -324,7 +332,7 @@ func (c oidcClient) checkRevocation(robin *appliancetest.Browser) {
 	c.wantError("not a manager", c.callback(c.authorize(robin, "prompt", "none"), "error"), "access_denied")
 
 	anna := robin // Anna uses the same browser
-	token = c.redeem(box, c.callback(switchAccount(anna, c.authorize(robin), "anna"), "code")).AccessToken
+	token = c.redeem(box, c.callback(switchAccount(anna, c.authorize(robin, "scope", "openid groups"), "anna"), "code")).AccessToken
 	c.userInfo(box, token).WantText(`"groups":["managers","keepers"]`)
 	code := c.callback(c.authorize(anna), "code")
 	anna.PostForm("/logout")

@@ -69,6 +69,8 @@ func (a *app) serviceListCommand() *cobra.Command {
 func addServiceSettingsFlags(cmd *cobra.Command, s *api.ServiceSettings) {
 	cmd.Flags().StringVar(&s.Audience, "audience", "", "who can use the service: managers (as for a new service), circle or public")
 	cmd.Flags().StringArrayVar(&s.RedirectURIs, "redirect", nil, "`URL` to which a login may return; repeat the flag for several")
+	cmd.Flags().StringArrayVar(&s.LogoutURIs, "logout-redirect", nil, "`URL` to which a logout may return (default: any at the host of a --redirect)")
+	cmd.Flags().StringVar(&s.ClientType, "client-type", "", "confidential (as for a new service), or public for an app that uses PKCE and no secret")
 }
 
 func (a *app) serviceCreateCommand() *cobra.Command {
@@ -84,17 +86,18 @@ func (a *app) serviceSetCommand() *cobra.Command {
 	var r api.UpdateServiceRequest
 	cmd := managerCommand("set NAME", "Change the settings, domains or managers of a service", func(ctx context.Context, as string, args []string) error {
 		r.RedirectURIs = slices.DeleteFunc(r.RedirectURIs, func(uri string) bool { return uri == "" })
+		r.LogoutURIs = slices.DeleteFunc(r.LogoutURIs, func(uri string) bool { return uri == "" })
 		r.Service, r.As = args[0], as
 		return a.printService(api.UpdateService.Call(ctx, a.apiClient(), r))
 	})
 	cmd.Long = "Change the settings, one domain or one manager of a service. The URLs given with --redirect\n" +
-		"replace the previous ones, and an empty URL removes them all."
+		"or --logout-redirect replace the previous ones, and an empty URL removes them all."
 	addServiceSettingsFlags(cmd, &r.ServiceSettings)
 	cmd.Flags().StringVar(&r.AddDomain, "add-domain", "", "custom domain to add")
 	cmd.Flags().StringVar(&r.RemoveDomain, "remove-domain", "", "custom domain to remove")
 	cmd.Flags().StringVar(&r.AddManager, "add-manager", "", "login name of a manager to add")
 	cmd.Flags().StringVar(&r.RemoveManager, "remove-manager", "", "login name of a manager to remove")
-	cmd.MarkFlagsOneRequired("audience", "redirect", "add-domain", "remove-domain", "add-manager", "remove-manager")
+	cmd.MarkFlagsOneRequired("audience", "redirect", "logout-redirect", "client-type", "add-domain", "remove-domain", "add-manager", "remove-manager")
 	return cmd
 }
 
@@ -154,11 +157,16 @@ func writeService(w io.Writer, s service.Overview) {
 	row("Audience", s.Audience)
 	row("Managers", strings.Join(s.Managers, ", "))
 	row("Issuer", cmp.Or(s.Issuer, noIssuerText))
-	if !s.HasClientSecret {
+	if s.ClientType == service.ClientPublic {
+		row("Client type", "public (PKCE, no secret needed)")
+	} else if !s.HasClientSecret {
 		row("Client secret", "none yet (see redhen service secret)")
 	}
 	for _, uri := range s.RedirectURIs {
 		row("Redirect", uri)
+	}
+	for _, uri := range s.LogoutURIs {
+		row("After logout", uri)
 	}
 	for _, d := range s.Domains {
 		row("Domain", strings.TrimSpace(d.Domain+": "+d.Status+" "+d.Advice))

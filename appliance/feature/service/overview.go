@@ -24,6 +24,8 @@ type Overview struct {
 	Issuer          string         `json:"issuer,omitempty"`
 	Audience        string         `json:"audience"` // managers, circle or public
 	RedirectURIs    []string       `json:"redirect_uris"`
+	LogoutURIs      []string       `json:"logout_uris,omitempty"`
+	ClientType      string         `json:"client_type"` // confidential or public
 	HasClientSecret bool           `json:"has_client_secret"`
 	Managers        []string       `json:"managers"` // login names, the owner first
 	Domains         []DomainStatus `json:"domains,omitempty"`
@@ -113,7 +115,7 @@ func (c Console) isKeeper(user ident.AccountID) (is bool) {
 func (c Console) Overview(ctx context.Context, s Service) (Overview, error) {
 	o := Overview{
 		Name: s.Name, Issuer: c.Issuer(), Audience: s.AudienceName(), RedirectURIs: append([]string{}, s.RedirectURIs...),
-		HasClientSecret: s.HasClientSecret(), RemovedAt: s.DeletedAt,
+		LogoutURIs: s.LogoutURIs, ClientType: s.ClientType(), HasClientSecret: s.HasClientSecret(), RemovedAt: s.DeletedAt,
 	}
 	if hosts := c.Hostnames.HostsForSite(s.Site); len(hosts) > 0 {
 		o.URL = c.OriginForHost(hosts[0])

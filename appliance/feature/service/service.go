@@ -71,7 +71,7 @@ func (r Registry) Create(ctx context.Context, user ident.AccountID, name string,
 	if err := r.checkNewName(name); err != nil {
 		return Service{}, err
 	}
-	settings := circlestate.Site{Service: &circlestate.Service{}}
+	settings := circlestate.Site{Service: &circlestate.Service{HonorsScopes: r.sites.CheckFormatLevel(circlestate.LoginOptionsMinFormatLevel) == nil}}
 	if err := c.apply(&settings); err != nil {
 		return Service{}, err
 	}

@@ -3,9 +3,7 @@ package service
 import (
 	"context"
 	"errors"
-	"net/url"
 	"slices"
-	"strings"
 
 	"redhen/appliance/feature/sharedspace"
 	"redhen/appliance/feature/site"
@@ -39,6 +37,28 @@ type Change struct {
 	// RedirectURIs replaces the addresses to which a login may return. An empty slice that is not nil
 	// removes all of them.
 	RedirectURIs []string
+	// LogoutURIs likewise replaces the addresses to which a logout may return.
+	LogoutURIs []string
+	ClientType string
+}
+
+// IsZero reports whether c changes nothing.
+func (c Change) IsZero() bool {
+	return c.Audience == "" && c.RedirectURIs == nil && c.LogoutURIs == nil && c.ClientType == ""
+}
+
+// The client types of a service (RFC 6749 §2.1).
+const (
+	ClientConfidential = "confidential" // needs the client secret
+	ClientPublic       = "public"       // needs PKCE instead
+)
+
+// ClientType returns the client type of the service.
+func (s Service) ClientType() string {
+	if s.IsPublicClient {
+		return ClientPublic
+	}
+	return ClientConfidential
 }
 
 func (c Change) apply(s *circlestate.Site) error {
@@ -53,24 +73,30 @@ func (c Change) apply(s *circlestate.Site) error {
 	default:
 		return invalidInput("service-audience")
 	}
-	switch {
-	case len(c.RedirectURIs) > circlestate.MaxRedirectURIs:
-		return invalidInput("service-redirects", "most", circlestate.MaxRedirectURIs)
-	case slices.ContainsFunc(c.RedirectURIs, func(uri string) bool { return !isRedirectURI(uri) }):
-		return invalidInput("service-redirect", "most", circlestate.MaxRedirectURILen)
-	case c.RedirectURIs != nil:
-		s.Service.RedirectURIs = c.RedirectURIs
-	}
-	return nil
+	return c.applyLoginSettings(s.Service)
 }
 
-// isRedirectURI reports whether uri is an absolute web address without a fragment (RFC 6749 §3.1.2).
-// Clients with a secret may use plain HTTP (OpenID Connect Core §3.1.2.1).
-func isRedirectURI(uri string) bool {
-	isForbidden := func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`#\"<>*`, r) }
-	u, err := url.Parse(uri)
-	return err == nil && (u.Scheme == "https" || u.Scheme == "http") && u.Hostname() != "" && u.User == nil &&
-		len(uri) <= circlestate.MaxRedirectURILen && !strings.ContainsFunc(uri, isForbidden)
+func (c Change) applyLoginSettings(s *circlestate.Service) error {
+	if c.RedirectURIs != nil {
+		s.RedirectURIs = c.RedirectURIs
+	}
+	if c.LogoutURIs != nil {
+		s.LogoutURIs = c.LogoutURIs
+	}
+	if c.ClientType != "" {
+		s.IsPublicClient = c.ClientType == ClientPublic
+	}
+	switch {
+	case !slices.Contains([]string{"", ClientConfidential, ClientPublic}, c.ClientType):
+		return invalidInput("service-client-type")
+	case max(len(c.RedirectURIs), len(c.LogoutURIs)) > circlestate.MaxRedirectURIs:
+		return invalidInput("service-redirects", "most", circlestate.MaxRedirectURIs)
+	case slices.ContainsFunc(slices.Concat(c.RedirectURIs, c.LogoutURIs), func(uri string) bool { return !isRedirectURI(uri) }):
+		return invalidInput("service-redirect", "most", circlestate.MaxRedirectURILen)
+	case s.IsPublicClient && (c.RedirectURIs != nil || c.ClientType != "") && slices.ContainsFunc(s.RedirectURIs, isUnencrypted):
+		return invalidInput("service-redirect-http")
+	}
+	return nil
 }
 
 // Update changes the settings of a service that the user manages.

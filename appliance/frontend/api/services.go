@@ -30,6 +30,9 @@ type ServiceSettings struct {
 	Audience string `json:"audience,omitempty"` // managers, circle or public
 	// RedirectURIs replaces the addresses to which a login may return.
 	RedirectURIs []string `json:"redirect_uris,omitzero"`
+	// LogoutURIs replaces the addresses to which a logout may return.
+	LogoutURIs []string `json:"logout_uris,omitzero"`
+	ClientType string   `json:"client_type,omitempty"` // confidential, or public for an app without a secret
 }
 
 // UpdateServiceRequest changes either the settings, one domain or one manager of a service.

@@ -17,7 +17,11 @@ import (
 	"redhen/appliance/files/space"
 )
 
-const maxNonceBytes = 512
+const (
+	maxNonceBytes = 512
+	// resumedParam marks a request that continues after a login.
+	resumedParam = "redhen_resumed"
+)
 
 // AuthRequest is an authorization request whose client and redirect URI are registered.
 type AuthRequest struct {
@@ -25,6 +29,8 @@ type AuthRequest struct {
 
 	provider *Provider
 	params   url.Values
+	hint     idTokenClaims // from the id_token_hint
+	hintErr  error
 }
 
 // ParseAuthRequest parses the query of an authorization request. If it returns an [*Error], the
@@ -40,10 +46,14 @@ func (p *Provider) ParseAuthRequest(query string) (AuthRequest, error) {
 		return AuthRequest{}, &Error{"invalid_client", "The client_id is not the name of a service."}
 	case err != nil:
 		return AuthRequest{}, err
-	case !slices.Contains(s.RedirectURIs, params.Get("redirect_uri")):
+	case !s.AllowsRedirectURI(params.Get("redirect_uri")):
 		return AuthRequest{}, invalidRequest("The redirect_uri is not registered for this service.")
 	}
-	return AuthRequest{s, p, params}, nil
+	a := AuthRequest{Service: s, provider: p, params: params}
+	if hint := params.Get("id_token_hint"); hint != "" {
+		a.hint, a.hintErr = p.verifyIDTokenHint(hint, s.Name)
+	}
+	return a, nil
 }
 
 // Validate checks the remaining parameters. The caller reports an error with [AuthRequest.ErrorURL].
@@ -51,7 +61,8 @@ func (a AuthRequest) Validate() *Error {
 	get := a.params.Get
 	_, maxAgeErr := strconv.ParseUint(get("max_age"), 10, 64)
 	challenge, challengeErr := base64.RawURLEncoding.DecodeString(get("code_challenge"))
-	usesPKCE := get("code_challenge") != "" || get("code_challenge_method") != ""
+	hintErr, hasInvalidHint := errors.AsType[*Error](a.hintErr)
+	usesPKCE := a.Service.IsPublicClient || get("code_challenge") != "" || get("code_challenge_method") != ""
 	switch {
 	case get("request") != "":
 		return &Error{"request_not_supported", "Request objects are not supported."}
@@ -73,7 +84,9 @@ func (a AuthRequest) Validate() *Error {
 		return invalidRequest("The max_age must be a number of seconds.")
 	case len(get("nonce")) > maxNonceBytes:
 		return invalidRequest("The nonce is too long.")
-	case !a.Service.HasClientSecret():
+	case hasInvalidHint:
+		return hintErr
+	case !a.Service.HasClientSecret() && !a.Service.IsPublicClient:
 		return &Error{"unauthorized_client", "The service has no client secret yet."}
 	}
 	return nil
@@ -92,10 +105,25 @@ func (a AuthRequest) NeedsFreshLogin(authTime time.Time) bool {
 	return isTooOld || a.HasPrompt("login") || a.HasPrompt("select_account")
 }
 
+// IsForAnotherUser reports whether the id_token_hint names somebody other than the given user.
+func (a AuthRequest) IsForAnotherUser(user account.Session) bool {
+	return a.hint.Subject != "" && a.hint.Subject != user.Account
+}
+
+// IsResumed reports whether the request has come from [AuthRequest.ResumeURL].
+func (a AuthRequest) IsResumed() bool { return a.params.Has(resumedParam) }
+
+// NeedsConsentAgain reports whether the user must agree even if they have before. Any app on their
+// device can pose as a public client, unless the response goes to an HTTPS address (RFC 8252 §8.6).
+func (a AuthRequest) NeedsConsentAgain() bool {
+	return a.HasPrompt("consent") || a.Service.IsPublicClient && !strings.HasPrefix(a.params.Get("redirect_uri"), "https:")
+}
+
 // ResumeURL returns the path and query that continue the request after a login, without asking for
 // another one. A user who skips the login gains nothing, because auth_time tells the client.
 func (a AuthRequest) ResumeURL() string {
 	params := maps.Clone(a.params)
+	params.Set(resumedParam, "1")
 	params.Del("max_age")
 	params.Del("prompt")
 	if a.HasPrompt("consent") {
@@ -108,13 +136,13 @@ func (a AuthRequest) ResumeURL() string {
 // client. The caller must have validated the request and obtained the user's consent.
 func (a AuthRequest) Approve(user account.Session, authTime time.Time) (string, error) {
 	p := a.provider
-	ticket, err := p.cfg.Authenticator.IssueScopedTicket(user, accessTokenScope(a.Service))
+	ticket, err := p.cfg.Authenticator.IssueScopedTicket(user, codeTicketScope)
 	if err != nil {
 		return "", err
 	}
 	get := func(name string) string { return strings.Clone(a.params.Get(name)) } // do not retain the whole request
 	code := p.codes.issue(p.cfg.Box, grant{
-		user: user.Account, service: a.Service.ID, ticket: ticket, authTime: authTime,
+		user: user.Account, service: a.Service.ID, ticket: ticket, authTime: authTime, scopes: parseScopes(a.Service, a.params.Get("scope")),
 		redirectURI: get("redirect_uri"), nonce: get("nonce"), codeChallenge: get("code_challenge"),
 	})
 	return a.responseURL(url.Values{"code": {code}}), nil
@@ -127,22 +155,29 @@ func (a AuthRequest) ErrorURL(code, description string) string {
 
 func (a AuthRequest) responseURL(response url.Values) string {
 	response.Set("iss", a.provider.cfg.Issuer())
-	if state := a.params.Get("state"); state != "" {
+	return returnURL(a.params.Get("redirect_uri"), a.params.Get("state"), response)
+}
+
+// returnURL appends the parameters of a response and the client's state, if any, to uri.
+func returnURL(uri, state string, response url.Values) string {
+	if state != "" {
 		response.Set("state", state)
 	}
-	uri := a.params.Get("redirect_uri")
-	if strings.Contains(uri, "?") {
+	switch {
+	case len(response) == 0:
+		return uri
+	case strings.Contains(uri, "?"):
 		return uri + "&" + response.Encode()
 	}
 	return uri + "?" + response.Encode()
 }
 
-// redirectPostToGet turns an authorization request by POST into one by GET, because browsers do not
-// send the session cookie with a cross-site POST.
+// redirectPostToGet turns an authorization or logout request by POST into one by GET, because
+// browsers do not send the session cookie with a cross-site POST.
 func redirectPostToGet(w http.ResponseWriter, r *http.Request) error {
 	params, err := readForm(w, r)
 	if err == nil {
-		http.Redirect(w, r, AuthorizePath+"?"+params.Encode(), http.StatusSeeOther)
+		http.Redirect(w, r, r.URL.Path+"?"+params.Encode(), http.StatusSeeOther)
 	}
 	return err
 }

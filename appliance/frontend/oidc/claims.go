@@ -1,13 +1,11 @@
 package oidc
 
 import (
+	"cmp"
 	"errors"
-	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
-	"time"
 
 	"redhen/appliance/account"
 	"redhen/appliance/feature/service"
@@ -17,63 +15,74 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
+// scopeSet has one bit for each of scopeNames.
+type scopeSet uint8
+
+const (
+	scopeOpenID scopeSet = 1 << iota
+	scopeProfile
+	scopeEmail
+	scopeGroups
+	scopeOfflineAccess // has no effect, because every login gets a refresh token
+)
+
+var scopeNames = []string{"openid", "profile", "email", "groups", "offline_access"}
+
+// parseScopes returns what a service is granted if it asks for the scopes in text. Unknown scopes are
+// ignored (OpenID Connect Core §3.1.2.1).
+func parseScopes(s service.Service, text string) scopeSet {
+	set := scopeOpenID
+	if !s.HonorsScopes {
+		set |= scopeProfile | scopeEmail | scopeGroups
+	}
+	for name := range strings.FieldsSeq(text) {
+		set |= 1 << max(0, slices.Index(scopeNames, name))
+	}
+	return set
+}
+
+func (set scopeSet) String() string {
+	var names []string
+	for i, name := range scopeNames {
+		if set&(1<<i) != 0 {
+			names = append(names, name)
+		}
+	}
+	return strings.Join(names, " ")
+}
+
 // Claims describes a user in the ID token and at the userinfo endpoint.
 type Claims struct {
 	Subject  ident.AccountID `json:"sub"`
-	Username string          `json:"preferred_username"`
-	Name     string          `json:"name"`
-	// Email is ACCOUNT_ID@CIRCLE and receives no mail. Programs link accounts by email address, so it
-	// must not contain the login name, which can pass to another person.
-	Email         string   `json:"email"`
-	EmailVerified bool     `json:"email_verified"`
-	Groups        []string `json:"groups"`
+	Username string          `json:"preferred_username,omitzero"`
+	Name     string          `json:"name,omitzero"`
+	// Email is the address that the user has chosen for the service, or else their default address.
+	// It is empty if the circle has no public name.
+	Email         string   `json:"email,omitzero"`
+	EmailVerified bool     `json:"email_verified,omitzero"`
+	Groups        []string `json:"groups,omitzero"`
 }
 
 // idTokenClaims is the payload of an ID token (OpenID Connect Core §2).
 type idTokenClaims struct {
 	Claims
-	Issuer   string `json:"iss"`
-	Audience string `json:"aud"`
-	IssuedAt int64  `json:"iat"`
-	Expires  int64  `json:"exp"`
-	AuthTime int64  `json:"auth_time,omitempty"`
-	Nonce    string `json:"nonce,omitempty"`
-}
-
-func (p *Provider) newIDTokenClaims(client service.Service, g grant, user Claims) idTokenClaims {
-	now := p.cfg.Now()
-	return idTokenClaims{
-		Claims: user, Issuer: p.cfg.Issuer(), Audience: client.Name, Nonce: g.nonce,
-		IssuedAt: now.Unix(), Expires: now.Add(IDTokenLifetime).Unix(), AuthTime: max(g.authTime.Unix(), 0),
-	}
-}
-
-// accessTokenScope returns the scope of the ticket in an access token, which has the form
-// SERVICE_NAME.TICKET. The ticket opens nothing but the userinfo endpoint.
-func accessTokenScope(s service.Service) string { return fmt.Sprintf("oidc userinfo %d", uint64(s.ID)) }
-
-// claimsForTicket returns the user of an access token's ticket and the ticket's expiry. The error
-// matches [account.ErrInvalidSession] if the user has logged out or may no longer use the service.
-func (p *Provider) claimsForTicket(s service.Service, ticket string) (c Claims, expires time.Time, err error) {
-	session, err := p.cfg.Authenticator.VerifyScopedTicket(ticket, accessTokenScope(s), AccessTokenLifetime)
-	if err != nil {
-		return c, expires, err
-	}
-	if !s.IsVisibleTo(session.Account) {
-		return c, expires, account.ErrInvalidSession
-	}
-	c, err = p.Claims(s, session.Account)
-	return c, session.Issued.Add(AccessTokenLifetime), err
+	Issuer    string `json:"iss"`
+	Audience  string `json:"aud"`
+	IssuedAt  int64  `json:"iat"`
+	Expires   int64  `json:"exp"`
+	AuthTime  uint32 `json:"auth_time,omitempty"`
+	Nonce     string `json:"nonce,omitempty"`
+	SessionID string `json:"sid,omitempty"`
 }
 
 // Claims returns all that a service may learn about a user. It does not check the user's access.
 func (p *Provider) Claims(s service.Service, id ident.AccountID) (Claims, error) {
-	issuer, err := url.Parse(p.cfg.Issuer())
+	chosen, err := p.cfg.Emails.Chosen(id)
 	if err != nil {
 		return Claims{}, err
 	}
-	c := Claims{Subject: id, Email: string(id) + "@" + issuer.Hostname(), EmailVerified: true, Groups: []string{}}
-	if s.HasEditor(id) {
+	c := Claims{Subject: id, Email: cmp.Or(chosen[s.ID], p.cfg.Emails.Default(id)), Groups: []string{}}
+	if c.EmailVerified = c.Email != ""; s.HasEditor(id) {
 		c.Groups = append(c.Groups, "managers")
 	}
 	err = p.cfg.ViewCircleState(func(v circlestate.View) error {
@@ -87,20 +96,43 @@ func (p *Provider) Claims(s service.Service, id ident.AccountID) (Claims, error)
 	return c, err
 }
 
-func (p *Provider) handleUserInfo(w http.ResponseWriter, r *http.Request) error {
-	name, ticket, _ := strings.Cut(bearerToken(w, r), ".")
-	var user Claims
-	s, err := p.cfg.Services.ByName(name)
-	if err == nil {
-		user, _, err = p.claimsForTicket(s, ticket)
+// limitedTo returns the claims that the given scopes release.
+func (c Claims) limitedTo(scopes scopeSet) Claims {
+	if scopes&scopeProfile == 0 {
+		c.Username, c.Name = "", ""
 	}
+	if scopes&scopeEmail == 0 {
+		c.Email, c.EmailVerified = "", false
+	}
+	if scopes&scopeGroups == 0 {
+		c.Groups = nil
+	}
+	return c
+}
+
+func (p *Provider) handleUserInfo(w http.ResponseWriter, r *http.Request) error {
+	claims, err := p.claimsForToken(bearerToken(w, r))
 	if errors.Is(err, space.ErrNotFound) || errors.Is(err, account.ErrInvalidSession) {
 		return &Error{"invalid_token", "The access token is missing, expired or revoked."}
 	}
 	if err == nil {
-		writeJSON(w, http.StatusOK, user)
+		writeJSON(w, http.StatusOK, claims)
 	}
 	return err
+}
+
+func (p *Provider) claimsForToken(token string) (Claims, error) {
+	name, _, _ := strings.Cut(token, ".")
+	s, err := p.cfg.Services.ByName(name)
+	if err != nil {
+		return Claims{}, err
+	}
+	user, l, err := p.verifyToken(accessToken, s, token)
+	if err != nil {
+		return Claims{}, err
+	}
+	claims, err := p.Claims(s, user.Account)
+	return claims.limitedTo(l.Scopes), err
 }
 
 // bearerToken returns the access token in the header or the body (RFC 6750 §2.1 and §2.2), or "".

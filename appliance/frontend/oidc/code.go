@@ -17,11 +17,14 @@ import (
 // replaces that user's oldest one.
 const MaxCodesPerUser = 16
 
+const codeTicketScope = "oidc code"
+
 // grant is an approved authorization request.
 type grant struct {
 	user     ident.AccountID
 	service  ident.ShardID
-	ticket   string    // becomes the access token
+	ticket   string // ends if the user logs out before the code is redeemed
+	scopes   scopeSet
 	authTime time.Time // zero if unknown
 
 	redirectURI, nonce, codeChallenge string

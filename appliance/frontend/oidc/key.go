@@ -2,7 +2,6 @@ package oidc
 
 import (
 	"context"
-	"crypto"
 	"crypto/rand"
 	"crypto/rsa"
 	"crypto/sha256"
@@ -12,9 +11,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math/big"
 	"net/http"
 	"time"
+
+	"github.com/go-jose/go-jose/v4"
+	"github.com/go-jose/go-jose/v4/jwt"
 
 	"redhen/provision/wire"
 	"redhen/raftnode/fsm/circlestate"
@@ -143,40 +144,45 @@ func (p *Provider) awaitKey(ctx context.Context) (*rsa.PrivateKey, error) {
 	}
 }
 
-// signJWT returns claims as a JSON Web Token with an RS256 signature (RFC 7515 §7.1).
-func (p *Provider) signJWT(ctx context.Context, claims any) (string, error) {
-	key, err := p.awaitKey(ctx)
+func signIDToken(key *rsa.PrivateKey, claims idTokenClaims) (string, error) {
+	jwk := jose.JSONWebKey{Key: key, KeyID: keyID(key)}
+	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.RS256, Key: jwk}, new(jose.SignerOptions).WithType("JWT"))
+	payload, jsonErr := json.Marshal(claims) // the encoder of go-jose ignores omitzero
+	if err := errors.Join(err, jsonErr); err != nil {
+		return "", err
+	}
+	signed, err := signer.Sign(payload)
 	if err != nil {
 		return "", err
 	}
-	payload, err := json.Marshal(claims)
-	if err != nil {
-		return "", err
+	return signed.CompactSerialize()
+}
+
+// verifyIDTokenHint returns the claims of an ID token that the current key has signed, even if it has
+// expired. Unless clientID is empty, the token must be for that client.
+func (p *Provider) verifyIDTokenHint(text, clientID string) (c idTokenClaims, err error) {
+	token, err := jwt.ParseSigned(text, []jose.SignatureAlgorithm{jose.RS256})
+	key, keyErr := p.readKey()
+	if err != nil || keyErr != nil || token.Claims(&key.PublicKey, &c) != nil || c.Issuer != p.cfg.Issuer() || clientID != "" && clientID != c.Audience {
+		return idTokenClaims{}, invalidRequest("The id_token_hint is not an ID token of this service, or its key has been replaced.")
 	}
-	signed := encodeBase64(fmt.Appendf(nil, `{"alg":"RS256","typ":"JWT","kid":%q}`, keyID(key))) + "." + encodeBase64(payload)
-	sum := sha256.Sum256([]byte(signed))
-	signature, err := rsa.SignPKCS1v15(nil, key, crypto.SHA256, sum[:])
-	return signed + "." + encodeBase64(signature), err
+	return c, nil
 }
 
 // handleKeys serves the JSON Web Key Set (RFC 7517), which is empty while there is no current key.
 func (p *Provider) handleKeys(w http.ResponseWriter, _ *http.Request) error {
-	keys := []map[string]string{}
+	set := jose.JSONWebKeySet{Keys: []jose.JSONWebKey{}}
 	if key, err := p.readKey(); err == nil {
-		keys = append(keys, map[string]string{
-			"kty": "RSA", "use": "sig", "alg": "RS256", "kid": keyID(key),
-			"n": encodeBase64(key.N.Bytes()), "e": encodeBase64(big.NewInt(int64(key.E)).Bytes()),
-		})
+		set.Keys = append(set.Keys, jose.JSONWebKey{Key: &key.PublicKey, KeyID: keyID(key), Algorithm: string(jose.RS256), Use: "sig"})
 	} else if !errors.Is(err, errNoKey) {
 		return err
 	}
-	writeJSON(w, http.StatusOK, map[string]any{"keys": keys})
+	writeJSON(w, http.StatusOK, set)
 	return nil
 }
 
+// keyID is no RFC 7638 thumbprint, because boxes of all releases must name a key alike.
 func keyID(key *rsa.PrivateKey) string {
 	sum := sha256.Sum256(key.N.Bytes())
-	return encodeBase64(sum[:12])
+	return base64.RawURLEncoding.EncodeToString(sum[:12])
 }
-
-func encodeBase64(b []byte) string { return base64.RawURLEncoding.EncodeToString(b) }

@@ -1,12 +1,12 @@
 // Package oidc is an OpenID Connect provider for the circle's accounts. Its clients are the circle's
-// services. It implements the authorization code flow for clients with a secret (OpenID Connect Core
-// §3.1), discovery, PKCE (RFC 7636) and the iss response parameter (RFC 9207).
+// services. It implements the authorization code flow (OpenID Connect Core §3.1), discovery, refresh
+// tokens, logout, revocation (RFC 7009), PKCE (RFC 7636) and the iss response parameter (RFC 9207).
 //
 // Any box answers any request, and a login writes nothing to the circle state. An authorization code
 // lives in the memory of the box that issued it, and other boxes forward the token request there.
 // All boxes sign ID tokens with one key from the vault.
 //
-// The pages of the authorization endpoint are in package siteloginui.
+// The pages of the authorization and logout endpoints are in package siteloginui.
 package oidc
 
 import (
@@ -15,11 +15,16 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
+	"slices"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"redhen/appliance/account"
+	"redhen/appliance/account/revocation"
 	"redhen/appliance/account/vault"
 	"redhen/appliance/feature/service"
+	"redhen/appliance/feature/service/email"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -31,13 +36,16 @@ const (
 	TokenPath     = "/oidc/token"
 	UserInfoPath  = "/oidc/userinfo"
 	KeysPath      = "/oidc/keys"
+	LogoutPath    = "/oidc/logout"
+	RevokePath    = "/oidc/revoke"
 )
 
 // Lifetimes and limits.
 const (
-	CodeLifetime        = time.Minute
-	IDTokenLifetime     = 10 * time.Minute
-	AccessTokenLifetime = time.Hour
+	CodeLifetime         = time.Minute
+	IDTokenLifetime      = 10 * time.Minute
+	AccessTokenLifetime  = time.Hour
+	RefreshTokenLifetime = account.SessionLifetime
 	// MaxRequestBytes limits the encoded parameters of a request.
 	MaxRequestBytes = 8 << 10
 	// requestTimeout limits the wait for a request body, another box or the signing key.
@@ -51,6 +59,8 @@ type Config struct {
 	Issuer          func() string
 	Services        service.Registry
 	Authenticator   *account.Authenticator
+	Revocations     *revocation.Store
+	Emails          *email.Addresses
 	Vault           *vault.Vault
 	ViewCircleState func(func(circlestate.View) error) error
 	// IsLeader reports whether this box leads the circle shard.
@@ -64,20 +74,59 @@ type Config struct {
 
 // Provider is the OpenID Connect provider of one box. It is safe for concurrent use.
 type Provider struct {
-	cfg   Config
-	codes codeStore
+	cfg       Config
+	codes     codeStore
+	rotations rotationLog
 }
 
 // New returns a Provider. The circle has a signing key only if [Provider.Run] runs on its boxes.
-func New(cfg Config) *Provider { return &Provider{cfg: cfg} }
+func New(cfg Config) *Provider {
+	return &Provider{cfg: cfg, rotations: rotationLog{writes: rate.NewLimiter(rate.Every(10*time.Second), 30)}}
+}
 
 // Register adds the endpoints that need no browser session to mux.
 func (p *Provider) Register(mux *http.ServeMux) {
-	mux.Handle("GET "+DiscoveryPath, p.endpoint(p.handleDiscovery))
-	mux.Handle("GET "+KeysPath, p.endpoint(p.handleKeys))
+	mux.Handle("GET "+DiscoveryPath, allowAnyOrigin(p.endpoint(p.handleDiscovery)))
+	mux.Handle("GET "+KeysPath, allowAnyOrigin(p.endpoint(p.handleKeys)))
 	mux.Handle("POST "+AuthorizePath, p.endpoint(redirectPostToGet))
-	mux.Handle(TokenPath, p.endpoint(p.handleToken))
-	mux.Handle(UserInfoPath, p.endpoint(p.handleUserInfo))
+	mux.Handle("POST "+LogoutPath, p.endpoint(redirectPostToGet))
+	mux.Handle(TokenPath, allowAnyOrigin(p.endpoint(p.handleToken)))
+	mux.Handle(RevokePath, allowAnyOrigin(p.endpoint(p.handleRevoke)))
+	mux.Handle(UserInfoPath, allowAnyOrigin(p.endpoint(p.handleUserInfo)))
+}
+
+// allowAnyOrigin lets the scripts of all websites use an endpoint. The endpoint must ignore cookies.
+func allowAnyOrigin(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Access-Control-Allow-Origin", "*")
+		w.Header().Set("Access-Control-Expose-Headers", "WWW-Authenticate")
+		next.ServeHTTP(w, r)
+	})
+}
+
+// WithPreflight answers the CORS preflight requests for the endpoints that scripts may use, and
+// passes all other requests to next.
+func WithPreflight(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodOptions || !slices.Contains([]string{DiscoveryPath, KeysPath, TokenPath, RevokePath, UserInfoPath}, r.URL.Path) {
+			next.ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set("Access-Control-Allow-Origin", "*")
+		w.Header().Set("Access-Control-Allow-Methods", "GET, POST")
+		w.Header().Set("Access-Control-Allow-Headers", "Authorization, Content-Type, *")
+		w.Header().Set("Access-Control-Max-Age", "7200")
+		w.WriteHeader(http.StatusNoContent)
+	})
+}
+
+// hasLevel4 reports whether all boxes know refresh tokens, public clients, logout and revocation.
+func (p *Provider) hasLevel4() (ok bool) {
+	_ = p.cfg.ViewCircleState(func(v circlestate.View) error { // without a circle there are no logins
+		ok = v.FormatLevel() >= circlestate.LoginOptionsMinFormatLevel
+		return nil
+	})
+	return ok
 }
 
 // IsAvailable reports whether the provider answers a request. That needs HTTPS and a public name.
@@ -99,14 +148,14 @@ func (p *Provider) endpoint(handle func(http.ResponseWriter, *http.Request) erro
 
 func (p *Provider) handleDiscovery(w http.ResponseWriter, _ *http.Request) error {
 	issuer := p.cfg.Issuer()
-	writeJSON(w, http.StatusOK, map[string]any{
+	metadata := map[string]any{
 		"issuer":                 issuer,
 		"authorization_endpoint": issuer + AuthorizePath,
 		"token_endpoint":         issuer + TokenPath,
 		"userinfo_endpoint":      issuer + UserInfoPath,
 		"jwks_uri":               issuer + KeysPath,
 
-		"scopes_supported":         supportedScopes(),
+		"scopes_supported":         scopeNames,
 		"claims_supported":         []string{"sub", "preferred_username", "name", "email", "email_verified", "groups", "auth_time"},
 		"response_types_supported": []string{"code"},
 		"response_modes_supported": []string{"query"},
@@ -118,12 +167,16 @@ func (p *Provider) handleDiscovery(w http.ResponseWriter, _ *http.Request) error
 		"code_challenge_methods_supported":               []string{"S256"},
 		"request_uri_parameter_supported":                false,
 		"authorization_response_iss_parameter_supported": true,
-	})
+	}
+	if p.hasLevel4() {
+		methods := []string{"client_secret_basic", "client_secret_post", "none"}
+		metadata["end_session_endpoint"], metadata["revocation_endpoint"] = issuer+LogoutPath, issuer+RevokePath
+		metadata["token_endpoint_auth_methods_supported"], metadata["revocation_endpoint_auth_methods_supported"] = methods, methods
+		metadata["grant_types_supported"] = []string{"authorization_code", "refresh_token"}
+	}
+	writeJSON(w, http.StatusOK, metadata)
 	return nil
 }
-
-// supportedScopes returns the scopes that every login grants, whichever the client asked for.
-func supportedScopes() []string { return []string{"openid", "profile", "email", "groups"} }
 
 // Error is an OAuth error response (RFC 6749 §4.1.2.1 and §5.2).
 type Error struct {

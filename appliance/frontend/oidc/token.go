@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/url"
@@ -20,21 +21,30 @@ const maxTokenResponseBytes = 64 << 10
 
 func invalidGrant(description string) *Error { return &Error{"invalid_grant", description} }
 
-// handleToken redeems a code, or forwards the request to the box that issued the code.
+// handleToken refreshes a token or redeems a code. It forwards a code to the box that issued it.
 func (p *Provider) handleToken(w http.ResponseWriter, r *http.Request) error {
-	client, params, err := p.readTokenRequest(w, r)
-	if err != nil {
+	client, params, err := p.authenticateClient(w, r)
+	grantType, box := params.Get("grant_type"), issuingBox(params.Get("code"))
+	switch {
+	case err != nil:
 		return err
-	}
-	if box := issuingBox(params.Get("code")); p.isPeer(box) {
+	case grantType == "refresh_token" && params.Get("refresh_token") != "":
+		return p.refresh(r.Context(), w, client, params)
+	case grantType == "" || grantType == "refresh_token":
+		return invalidRequest("The grant_type or the refresh_token is missing.")
+	case grantType != "authorization_code":
+		return &Error{"unsupported_grant_type", "The grant_type must be authorization_code or refresh_token."}
+	case params.Get("code") == "" || params.Get("redirect_uri") == "":
+		return invalidRequest("The code and redirect_uri are required.")
+	case p.isPeer(box):
 		return p.forward(r.Context(), w, box, params)
 	}
 	return p.redeem(r.Context(), w, client, params)
 }
 
-// ServeForwardedToken answers a token request that another box has forwarded.
+// ServeForwardedToken redeems a code that another box has forwarded.
 func (p *Provider) ServeForwardedToken(w http.ResponseWriter, r *http.Request) {
-	client, params, err := p.readTokenRequest(w, r)
+	client, params, err := p.authenticateClient(w, r)
 	if err == nil {
 		err = p.redeem(r.Context(), w, client, params)
 	}
@@ -43,8 +53,8 @@ func (p *Provider) ServeForwardedToken(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// readTokenRequest authenticates the client. The returned parameters include its credentials.
-func (p *Provider) readTokenRequest(w http.ResponseWriter, r *http.Request) (client service.Service, params url.Values, err error) {
+// authenticateClient reads a client's request. The returned parameters include its credentials.
+func (p *Provider) authenticateClient(w http.ResponseWriter, r *http.Request) (client service.Service, params url.Values, err error) {
 	if params, err = readForm(w, r); err != nil {
 		return client, nil, err
 	}
@@ -52,14 +62,10 @@ func (p *Provider) readTokenRequest(w http.ResponseWriter, r *http.Request) (cli
 		return client, nil, err
 	}
 	client, err = p.cfg.Services.ByName(params.Get("client_id"))
-	switch {
-	case err != nil && !errors.Is(err, space.ErrNotFound):
-	case err != nil || !client.MatchesClientSecret(params.Get("client_secret")):
+	secret := params.Get("client_secret")
+	isAuthentic := client.MatchesClientSecret(secret) || client.IsPublicClient && secret == ""
+	if errors.Is(err, space.ErrNotFound) || err == nil && !isAuthentic {
 		err = &Error{"invalid_client", "The client ID or the client secret is wrong."}
-	case params.Get("grant_type") != "" && params.Get("grant_type") != "authorization_code":
-		err = &Error{"unsupported_grant_type", "The grant_type must be authorization_code."}
-	case params.Get("grant_type") == "" || params.Get("code") == "" || params.Get("redirect_uri") == "":
-		err = invalidRequest("The grant_type, code and redirect_uri are required.")
 	}
 	return client, params, err
 }
@@ -119,26 +125,61 @@ func (p *Provider) redeem(ctx context.Context, w http.ResponseWriter, client ser
 		return invalidGrant("The code is unknown, expired or already used.")
 	case params.Get("redirect_uri") != g.redirectURI:
 		return invalidGrant("The redirect_uri differs from that of the authorization request.")
-	case !g.matchesVerifier(params.Get("code_verifier")):
+	case !g.matchesVerifier(params.Get("code_verifier")) || client.IsPublicClient && g.codeChallenge == "":
 		return invalidGrant("The code_verifier does not match the code_challenge.")
 	}
-	user, expires, err := p.claimsForTicket(client, g.ticket)
+	user, err := p.verifyTicket(client, g.ticket, codeTicketScope, AccessTokenLifetime)
 	if errors.Is(err, account.ErrInvalidSession) {
 		return invalidGrant("The user has logged out or may no longer use the service.")
 	}
 	if err != nil {
 		return err
 	}
-	idToken, err := p.signJWT(ctx, p.newIDTokenClaims(client, g, user))
-	if err != nil {
+	l := login{AuthTime: uint32(max(g.authTime.Unix(), 0)), Scopes: g.scopes}
+	if p.hasLevel4() {
+		l.ID = newLoginID()
+	}
+	return p.writeTokens(ctx, w, client, user, l, l.Scopes, g.nonce)
+}
+
+// tokenResponse is a successful response of the token endpoint (RFC 6749 §5.1).
+type tokenResponse struct {
+	IDToken      string `json:"id_token"`
+	AccessToken  string `json:"access_token"`
+	RefreshToken string `json:"refresh_token,omitempty"`
+	TokenType    string `json:"token_type"`
+	ExpiresIn    int    `json:"expires_in"`
+	Scope        string `json:"scope"`
+}
+
+// writeTokens responds with the tokens of a login. The ID token and the access token have the given
+// scopes. There is a refresh token even without offline_access, for which Outline and Vaultwarden do
+// not ask.
+func (p *Provider) writeTokens(ctx context.Context, w http.ResponseWriter, client service.Service, user account.Session, l login, scopes scopeSet, nonce string) error {
+	key, keyErr := p.awaitKey(ctx)
+	claims, err := p.Claims(client, user.Account)
+	if err := errors.Join(keyErr, err); err != nil {
 		return err
 	}
-	writeJSON(w, http.StatusOK, map[string]any{
-		"id_token":     idToken,
-		"access_token": client.Name + "." + g.ticket,
-		"token_type":   "Bearer",
-		"expires_in":   int(expires.Sub(p.cfg.Now()).Seconds()),
-		"scope":        strings.Join(supportedScopes(), " "),
-	})
-	return nil
+	now := p.cfg.Now()
+	id := idTokenClaims{
+		Claims: claims.limitedTo(scopes), Issuer: p.cfg.Issuer(), Audience: client.Name, Nonce: nonce,
+		IssuedAt: now.Unix(), Expires: now.Add(IDTokenLifetime).Unix(), AuthTime: l.AuthTime,
+	}
+	r := tokenResponse{TokenType: "Bearer", ExpiresIn: int(AccessTokenLifetime.Seconds()), Scope: scopes.String()}
+	var refreshErr, accessErr error
+	if l.ID == 0 {
+		r.AccessToken, accessErr = p.cfg.Authenticator.IssueScopedTicket(user, level3TicketScope(client))
+		r.AccessToken = client.Name + "." + r.AccessToken
+	} else {
+		id.SessionID = fmt.Sprintf(sessionIDFormat, user.ID(), l.ID)
+		r.RefreshToken, refreshErr = p.issueToken(refreshToken, client, key, user, l)
+		l.Scopes = scopes
+		r.AccessToken, accessErr = p.issueToken(accessToken, client, key, user, l)
+	}
+	r.IDToken, err = signIDToken(key, id)
+	if err = errors.Join(refreshErr, accessErr, err); err == nil {
+		writeJSON(w, http.StatusOK, r)
+	}
+	return err
 }

@@ -93,7 +93,7 @@ func (s Services) update(ctx context.Context, user manager, in api.UpdateService
 // the circle, so several of them could not succeed or fail together.
 func (s Services) updateService(ctx context.Context, user ident.AccountID, name string, in api.UpdateServiceRequest) error {
 	changes := 0
-	for _, isSet := range []bool{in.Audience != "" || in.RedirectURIs != nil, in.AddDomain != "", in.RemoveDomain != "", in.AddManager != "", in.RemoveManager != ""} {
+	for _, isSet := range []bool{!service.Change(in.ServiceSettings).IsZero(), in.AddDomain != "", in.RemoveDomain != "", in.AddManager != "", in.RemoveManager != ""} {
 		if isSet {
 			changes++
 		}

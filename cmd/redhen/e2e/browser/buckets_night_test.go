@@ -35,4 +35,5 @@ func TestServicePage_CopiesRunnerToken(t *testing.T) {
 	p.checkPage("service-token")
 	p.tap("Copy")
 	p.waitForText("Copied")
+	p.visitAndCheckPage(mill.URL(), "service-email", "/me/services", "Email address not shared")
 }

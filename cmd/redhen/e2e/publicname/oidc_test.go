@@ -98,24 +98,25 @@ func (te *testEnv) logInToPrograms(t *testing.T) {
 		chromedp.Flag("ignore-certificate-errors-spki-list", webdriver.Config{TrustedCAs: te.pebble.Chain}.TrustedSPKIHashes()),
 		chromedp.Flag("host-resolver-rules", "MAP "+CircleDomain+" "+testHouses[0].ip),
 	)}
-	waitForPage := func(urlPrefix, want string) {
-		env.waitFor(urlPrefix+" shows "+want, func() (bool, any) {
-			url, text, _ := strings.Cut(b.pageText(), "\n")
-			return strings.HasPrefix(url, urlPrefix) && strings.Contains(text, want), url + "\n" + text
-		})
-	}
 	for i, rp := range relyingParties {
 		b.runSteps("open "+rp.name, chromedp.Navigate("http://"+rp.addr+rp.loginPath))
 		if i == 0 {
-			waitForPage(webUIOrigin+"/login", "Gate")
+			env.waitForPage(b, webUIOrigin+"/login", "Gate")
 			b.submitForm("/login", map[string]string{"login": "mia", "password": password})
 		}
-		waitForPage(webUIOrigin, "Log in to “"+rp.name+"”?")
+		env.waitForPage(b, webUIOrigin, "Log in to “"+rp.name+"”?")
 		b.submitForm("/oidc/consent", nil)
-		waitForPage("http://"+rp.addr, rp.wantText)
+		env.waitForPage(b, "http://"+rp.addr, rp.wantText)
 	}
 	b.runSteps("open a page that Gitea shows only after a login", chromedp.Navigate("http://"+relyingParties[0].addr+"/user/settings/account"))
-	waitForPage("http://"+relyingParties[0].addr+"/user/settings", "@"+CircleDomain)
+	env.waitForPage(b, "http://"+relyingParties[0].addr+"/user/settings", "@"+CircleDomain)
+}
+
+func (te *testEnv) waitForPage(b *passkeyBrowser, urlPrefix, want string) {
+	te.waitFor(urlPrefix+" shows "+want, func() (bool, any) {
+		url, text, _ := strings.Cut(b.pageText(), "\n")
+		return strings.HasPrefix(url, urlPrefix) && strings.Contains(text, want), url + "\n" + text
+	})
 }
 
 // submitForm waits until the page has loaded, and submits the form whose action has the given prefix.
@@ -229,7 +230,7 @@ USERNAME = preferred_username
 	p.run("gitea", "migrate", "--config", config)
 	p.run("gitea", "admin", "auth", "add-oauth", "--config", config, "--name", "redhen", "--provider", "openidConnect",
 		"--key", p.client.ClientID, "--secret", p.client.ClientSecret, "--auto-discover-url", p.client.Issuer+oidc.DiscoveryPath,
-		"--group-claim-name", "groups", "--admin-group", "managers")
+		"--scopes", "profile", "--scopes", "email", "--scopes", "groups", "--group-claim-name", "groups", "--admin-group", "managers")
 	return []string{"gitea", "web", "--config", config}
 }
 
@@ -262,6 +263,7 @@ OIDCClientSecret %s
 OIDCRedirectURI %s
 OIDCCABundlePath %s
 OIDCCryptoPassphrase used-only-in-tests
+OIDCScope "openid profile email"
 OIDCRemoteUserClaim preferred_username
 <Location />
   AuthType openid-connect

@@ -48,10 +48,10 @@ type credential struct{ Secret, Command page.CopyableText }
 type serviceBody struct {
 	service.Overview
 	credential
-	RedirectText, ThisHouse string
-	CanFailOver             bool
-	FormatTime              func(time.Time) string
-	ManagerNames            map[string]string // display names by login name
+	RedirectText, LogoutText, ThisHouse string
+	CanFailOver                         bool
+	FormatTime                          func(time.Time) string
+	ManagerNames                        map[string]string // display names by login name
 }
 
 // HasStandby reports whether a runner could take the service over.
@@ -77,7 +77,8 @@ func (p *Pages) renderService(q *page.Request, f *page.Form, name string) error 
 		return err
 	}
 	body := serviceBody{
-		RedirectText: strings.Join(s.RedirectURIs, "\n"), ThisHouse: q.LocalBoxNames().House, FormatTime: q.FormatTime,
+		RedirectText: strings.Join(s.RedirectURIs, "\n"), LogoutText: strings.Join(s.LogoutURIs, "\n"),
+		ThisHouse: q.LocalBoxNames().House, FormatTime: q.FormatTime,
 		CanFailOver: len(q.Circle.Roster().ActiveHouses()) >= minHousesForFailover, ManagerNames: map[string]string{},
 	}
 	if body.Overview, err = p.Services.Overview(q.R.Context(), s); err != nil {
@@ -142,6 +143,7 @@ func apply(q *page.Request, f *page.Form, name string) (c credential, err error)
 		update.Audience = f.Get("audience")
 	case "save":
 		update.RedirectURIs = append([]string{}, strings.Fields(f.Get("redirects"))...)
+		update.LogoutURIs, update.ClientType = append([]string{}, strings.Fields(f.Get("logouts"))...), f.Get("client-type")
 	case "add-domain":
 		update.AddDomain = f.Get("domain")
 	case "remove-domain":

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
-	"strings"
 
 	"redhen/appliance/frontend/oidc"
 	"redhen/appliance/frontend/page"
@@ -14,18 +13,20 @@ import (
 // websites may post.
 const consentPath = "/oidc/consent"
 
-// AuthorizeRoutes returns the pages of the OpenID Connect authorization endpoint. They need the
-// templates of [Routes].
+// AuthorizeRoutes returns the pages of the OpenID Connect authorization and logout endpoints. They
+// need the templates of [Routes].
 func AuthorizeRoutes(p *oidc.Provider) page.Routes {
 	handle := func(q *page.Request) error { return handleAuthorize(p, q) }
-	return page.Routes{LoginOptional: map[string]page.Handler{"GET " + oidc.AuthorizePath: handle, "POST " + consentPath: handle}}
+	logOut := func(q *page.Request) error { return handleLogout(p, q) }
+	return page.Routes{LoginOptional: map[string]page.Handler{
+		"GET " + oidc.AuthorizePath: handle, "POST " + consentPath: handle, "GET " + oidc.LogoutPath: logOut, "POST " + confirmLogoutPath: logOut,
+	}}
 }
 
-// RecordAuthTime returns a hook for password logins. It records the time of those that continue an
-// authorization request.
+// RecordAuthTime returns a hook for password logins. It records their time for the claim auth_time.
 func RecordAuthTime(p *oidc.Provider) func(*page.Request) error {
 	return func(q *page.Request) error {
-		if !strings.HasPrefix(q.R.FormValue("to"), oidc.AuthorizePath) {
+		if !p.IsAvailable(q.R) {
 			return nil
 		}
 		return p.RecordAuthTime(q.W, q.UserSession)
@@ -51,13 +52,15 @@ func handleAuthorize(p *oidc.Provider, q *page.Request) error {
 func authorize(p *oidc.Provider, q *page.Request, req oidc.AuthRequest) error {
 	s, user, authTime := req.Service.Site, q.UserSession.Account, p.AuthTime(q.R, q.UserSession)
 	fail := func(code, description string) error { return leaveToSite(q, s, req.ErrorURL(code, description)) }
-	isSilent, needsFreshLogin := req.HasPrompt("none"), req.NeedsFreshLogin(authTime)
+	isSilent, needsFreshLogin, needsConsent := req.HasPrompt("none"), req.NeedsFreshLogin(authTime), req.NeedsConsentAgain() || !hasConsented(q, s)
 	switch invalid := req.Validate(); {
 	case invalid != nil:
 		return fail(invalid.Code, invalid.Description)
 	case isSilent && (user == "" || needsFreshLogin):
 		return fail("login_required", "The user has to log in.")
-	case needsFreshLogin:
+	case user != "" && req.IsForAnotherUser(q.UserSession) && (isSilent || req.IsResumed()):
+		return fail("login_required", "Another user than that of the id_token_hint is logged in.")
+	case needsFreshLogin || user != "" && req.IsForAnotherUser(q.UserSession):
 		q.Redirect(freshLoginURL(req.ResumeURL()))
 		return nil
 	case user == "":
@@ -72,9 +75,9 @@ func authorize(p *oidc.Provider, q *page.Request, req oidc.AuthRequest) error {
 		})
 	case q.R.Method == http.MethodPost:
 		saveConsentToken(q, consentToken(q, s))
-	case isSilent && !hasConsented(q, s):
+	case isSilent && needsConsent:
 		return fail("consent_required", "The user has not agreed to log in to this service.")
-	case req.HasPrompt("consent") || !hasConsented(q, s):
+	case needsConsent:
 		return renderConsentPage(q, s, consentPath+"?"+q.R.URL.RawQuery, req.ErrorURL("access_denied", "The user declined."))
 	}
 	to, err := req.Approve(q.UserSession, authTime)

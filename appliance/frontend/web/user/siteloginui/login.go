@@ -1,6 +1,7 @@
 // Package siteloginui serves the consent page on which a user of the circle logs in to a website
 // that is hosted under its own host name, or to a service with OpenID Connect. Logging in tells the
-// site or service who the user is.
+// site or service who the user is. The package also serves the logout page of OpenID Connect, and the
+// page on which users choose their email addresses for services.
 package siteloginui
 
 import (
@@ -8,6 +9,7 @@ import (
 	"embed"
 	"encoding/base64"
 	"fmt"
+	"html/template"
 	"net/http"
 	"net/url"
 	"slices"
@@ -18,7 +20,7 @@ import (
 	"redhen/appliance/frontend/sitehost/access"
 )
 
-// Templates holds the HTML template of the consent page.
+// Templates holds the HTML templates of the pages.
 //
 //go:embed templates
 var Templates embed.FS
@@ -72,22 +74,32 @@ func HandleSiteLogin(g *access.Gate, q *page.Request) error {
 	return leaveToSite(q, s, to)
 }
 
-// leaveToSite sends the browser to a URL of a site or service at another host.
+// leaveToSite sends the browser to a validated URL of a site or service at another host.
 func leaveToSite(q *page.Request, s site.Site, to string) error {
 	if !access.MayFollowFormPost(q.R) {
 		q.Redirect(to)
 		return nil
 	}
 	q.W.Header().Set("Refresh", "0; url="+to)
-	return q.Render("message", page.Page{Title: s.Title, Body: page.Message{Title: s.Title, Link: to, LinkText: q.Translate("gate.again")}})
+	body := struct {
+		URL   template.URL // may have the private scheme of an app
+		Label string
+	}{template.URL(to), q.Translate("gate.again")}
+	if !strings.HasPrefix(to, "http") {
+		body.Label = q.Translate("oidc.open-app")
+	}
+	return q.Render("site-return", page.Page{Title: s.Title, Body: body})
 }
 
 // renderConsentPage asks for consent. The form posts to action, and a user who declines goes to back.
 func renderConsentPage(q *page.Request, s site.Site, action, back string) error {
-	body := struct{ Title, Text, Action, Back, SwitchURL string }{q.Translate("usher.title", "site", s.Title), q.Translate("usher.text"), action, back, ""}
+	body := struct {
+		Title, Text, Action, SwitchURL, EmailURL string
+		Back                                     template.URL // may have the private scheme of an app
+	}{Title: q.Translate("usher.title", "site", s.Title), Text: q.Translate("usher.text"), Action: action, Back: template.URL(back)}
 	if s.IsService {
 		body.Title, body.Text = q.Translate("oidc.consent", "service", s.Title), translateWithNames(q, "oidc.consent.text", s)
-		body.SwitchURL = freshLoginURL(q.R.URL.RequestURI())
+		body.SwitchURL, body.EmailURL = freshLoginURL(q.R.URL.RequestURI()), emailPath+"?service="+s.Name
 	}
 	return q.Render("usher", page.Page{Title: body.Title, Body: body})
 }
