@@ -68,7 +68,11 @@ func (h *Host) serveVisitor(w http.ResponseWriter, r *http.Request, v site.Visit
 	}
 	ctx, end := context.WithCancel(r.Context())
 	defer end()
-	go endWhenDisallowed(ctx, v, end)
+	go func() { // if the request is forwarded, the other box then sees the stream close
+		for sleep.For(ctx, accessCheckInterval) == nil && v.IsStillAllowed() {
+		}
+		end()
+	}()
 	transport, pool := h.localProgram(v.Site.ID), h.localSlots
 	if transport == nil {
 		if tokens, err := h.cfg.Registry.Runners(service.Service{Site: v.Site}); err == nil && len(tokens) == 0 && v.Site.ServiceSettings().Program == nil {
@@ -90,14 +94,6 @@ func (h *Host) serveVisitor(w http.ResponseWriter, r *http.Request, v site.Visit
 			return nil
 		},
 	})
-}
-
-// endWhenDisallowed calls end once the visitor has lost access. The box that has admitted a visitor
-// does this, and a box to which it has forwarded the request then sees the stream close.
-func endWhenDisallowed(ctx context.Context, v site.Visit, end func()) {
-	defer end()
-	for sleep.For(ctx, accessCheckInterval) == nil && v.IsStillAllowed() {
-	}
 }
 
 // serveForwardedVisitor never forwards a request again, so boxes that disagree about the holder

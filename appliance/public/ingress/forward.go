@@ -156,20 +156,12 @@ func copyBothWays(client net.Conn, s p2papi.Stream, idle time.Duration) {
 	}
 	var wg sync.WaitGroup
 	abort := func() { s.Reset(); client.Close() }
-	wg.Go(func() { copyOneWay(s, c, idle, abort) })
-	copyOneWay(watchedClient{c, stall.WatchWrites(client)}, s, idle, abort)
+	wg.Go(func() { copyOneWay(s, s, c, idle, abort) })
+	copyOneWay(c, stall.WatchWrites(client), s, idle, abort)
 	defer time.AfterFunc(stall.Timeout, abort).Stop()
 	wg.Wait()
 	s.Close()
 }
-
-// watchedClient is a client's connection whose writes fail if they stall.
-type watchedClient struct {
-	halfCloser
-	watched io.Writer
-}
-
-func (c watchedClient) Write(b []byte) (int, error) { return c.watched.Write(b) }
 
 // fullCloseConn adapts a connection that cannot be half-closed. Its CloseWrite closes the whole
 // connection.
@@ -179,8 +171,8 @@ func (c fullCloseConn) CloseWrite() error { return c.Close() }
 
 // copyOneWay copies data in one direction of a forwarded connection. Each transfer extends the
 // deadlines of both ends by idle. The function abort closes both directions, and is called if the
-// copy fails.
-func copyOneWay(to, from halfCloser, idle time.Duration, abort func()) {
+// copy fails. The data goes through out, which writes to to.
+func copyOneWay(to halfCloser, out io.Writer, from halfCloser, idle time.Duration, abort func()) {
 	buf := make([]byte, copyBufferSize)
 	for {
 		until := time.Now().Add(idle)
@@ -188,7 +180,7 @@ func copyOneWay(to, from halfCloser, idle time.Duration, abort func()) {
 		n, err := from.Read(buf)
 		if n > 0 {
 			to.SetDeadline(time.Now().Add(idle))
-			if _, err := to.Write(buf[:n]); err != nil {
+			if _, err := out.Write(buf[:n]); err != nil {
 				abort()
 				return
 			}

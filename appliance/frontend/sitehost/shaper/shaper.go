@@ -22,11 +22,7 @@ import (
 const bytesPerVisitorTurn = 16 << 10
 
 // The sizes of the pools that visitors share.
-const (
-	maxResponses  = 128
-	maxLargeFiles = 24
-	maxVideos     = 5
-)
+const maxResponses, maxLargeFiles, maxVideos = 128, 24, 5
 
 // These errors are the reasons why a visitor's request is temporarily refused.
 var (

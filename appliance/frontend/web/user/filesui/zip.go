@@ -13,7 +13,7 @@ import (
 	"redhen/appliance/frontend/export"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/media/photometa"
-	"redhen/provision/ident"
+	"redhen/provision/slots"
 	"redhen/raftnode"
 )
 
@@ -107,20 +107,14 @@ const (
 func (r *pageRequest) sendZip(name string, fill func(context.Context, *zipArchiver)) error {
 	ctx, cancel := context.WithCancel(raftnode.WithFailFast(r.R.Context()))
 	defer cancel()
-	z, isBusy, releases := newZipArchiver(r), false, []func(){}
-	defer func() {
-		for _, release := range releases {
-			release()
-		}
-	}()
+	z, isBusy, release := newZipArchiver(r), false, func() {}
+	defer func() { release() }()
 	z.onLarge = sync.OnceFunc(func() {
-		for user, limit := range map[ident.AccountID]int{"": maxLargeZips, r.UserSession.Account: maxLargeZips / 2} {
-			if done, ok := r.largeZips.Acquire(user, limit); ok {
-				releases = append(releases, done)
-			} else {
-				isBusy = true
-				cancel()
-			}
+		if done, ok := r.largeZips.TryAcquire(slots.Client{Visitor: string(r.UserSession.Account), Target: "zip"}); ok {
+			release = done
+		} else {
+			isBusy = true
+			cancel()
 		}
 	})
 	if fill(ctx, z); isBusy {

@@ -21,11 +21,7 @@ type visitorLimits struct {
 
 // The sizes of the pools. Guests get three quarters of each, which for uploads is
 // upload.MaxActiveUploadsPerUser.
-const (
-	maxZips      = 5
-	maxCalendars = 16
-	maxUploads   = 8
-)
+const maxZips, maxCalendars, maxUploads = 5, 16, 8
 
 func newVisitorLimits(l *shaper.Shaper) *visitorLimits {
 	return &visitorLimits{
