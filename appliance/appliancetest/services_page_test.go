@@ -24,6 +24,10 @@ func TestServicesPage_ManagesSettingsAndCredentials(t *testing.T) {
 		anna.Get("/services").WantText("robins-chat", "@services.managed-by").WantNo(`href="/services/robins-chat"`)
 		anna.PostForm("/services", "do", "create", "service", "Wiki").WantText("Service created", appliancetest.OIDCIssuer, "@services.failover.manual")
 		anna.PostForm(path, "do", "save", "redirects", "javascript:alert(1)").WantText("@trouble.service-redirect.what")
+		anna.PostForm(path, "do", "save", "redirects", "http://b.example/", "client-type", "public").WantText("@trouble.service-redirect-http.what")
+		anna.PostForm(path, "do", "save", "redirects", "org.example.app:/cb", "logouts", "org.example.app:/bye", "client-type", "public").
+			WantHTML(`value="public" selected>Public`, "org.example.app:/bye")
+		anna.PostForm(path, "do", "save", "client-type", "confidential")
 		anna.PostForm(path, "do", "save", "redirects", "https://a.example/\r\nhttp://b.example:3000/cb").WantText("Change saved")
 		robin.Get("/services").WantNo("@services.managed-by", `href="/services/wiki"`)
 		navigate(robin, "GET", "/~wiki/", "").WantText("@gate.managers")
