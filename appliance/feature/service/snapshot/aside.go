@@ -3,6 +3,7 @@ package snapshot
 import (
 	"context"
 	"errors"
+	"syscall"
 	"time"
 
 	"redhen/appliance/feature/service/objects"
@@ -15,8 +16,9 @@ const (
 	asideRetention = 30 * 24 * time.Hour
 )
 
-// setAside stores the unsaved changes of the directory outside the history. If they cannot be read
-// or there is no room for them, it gives them up, because the box could otherwise never catch up.
+// setAside stores the unsaved changes of the directory outside the history. It returns
+// [objects.ErrFull] while there is no room for them. If they cannot be read, it gives them up,
+// because the box could otherwise never catch up.
 func (r *Replica) setAside(ctx context.Context) error {
 	parent, label, err := r.findLastSaved(ctx)
 	if err != nil {
@@ -40,7 +42,9 @@ func (r *Replica) setAside(ctx context.Context) error {
 	if hasChanges {
 		err = r.saver.upload(ctx, r.store, &Result{})
 	}
-	if errors.Is(err, objects.ErrFull) || errors.Is(err, errNotSpooled) {
+	if errors.Is(err, syscall.ENOSPC) {
+		return errors.Join(objects.ErrFull, err)
+	} else if errors.Is(err, errNotSpooled) {
 		return ctx.Err()
 	}
 	return err

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"redhen/appliance/feature/service/objects"
 	"redhen/provision/atomicfile"
 )
 
@@ -114,11 +115,11 @@ func (r *Replica) CatchUp(ctx context.Context) error {
 	if err != nil || r.state.continues(head) {
 		return err
 	}
-	return r.restore(ctx, head.seq)
+	return r.restore(ctx, head.seq, false)
 }
 
 // restore applies the missing deltas if it can, and otherwise starts from an empty directory.
-func (r *Replica) restore(ctx context.Context, seq uint64) error {
+func (r *Replica) restore(ctx context.Context, seq uint64, isGoingBack bool) error {
 	verify := func(chain []object) error {
 		return readChain(ctx, r.store, chain, func(*record) error { return nil })
 	}
@@ -135,7 +136,7 @@ func (r *Replica) restore(ctx context.Context, seq uint64) error {
 	if err == nil && r.state.Run != 0 {
 		err = r.setAside(ctx)
 	}
-	if err != nil {
+	if err != nil && !(isGoingBack && errors.Is(err, objects.ErrFull)) { // going back is a way out of a flood of data
 		return err
 	}
 	return r.applyChain(ctx, chain)
@@ -222,7 +223,7 @@ func (r *Replica) markDirty() (err error) {
 
 // GoBack restores an earlier snapshot, and saves the result as the newest one, so the history loses
 // nothing. It also works if the newest snapshot is damaged. The program must not be running, and
-// its unsaved changes are set aside. After an error, call GoBack again or [Replica.CatchUp].
+// its unsaved changes are set aside if they fit. After an error, call it again or [Replica.CatchUp].
 func (r *Replica) GoBack(ctx context.Context, store Store, seq uint64, label Label) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -230,7 +231,7 @@ func (r *Replica) GoBack(ctx context.Context, store Store, seq uint64, label Lab
 	if _, findErr := findSnapshot(ctx, r.store, seq); err != nil || findErr != nil {
 		return cmp.Or(err, findErr)
 	}
-	if err := r.restore(ctx, seq); err != nil {
+	if err := r.restore(ctx, seq, true); err != nil {
 		return err
 	}
 	r.saver.indexFailures = maxIndexFailures // going back must not depend on the newest snapshot

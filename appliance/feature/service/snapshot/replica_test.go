@@ -174,6 +174,26 @@ func TestSave_KeepsOneHistory(t *testing.T) {
 	}
 }
 
+func TestCatchUp_KeepsUnsavedChangesUntilTheyFit(t *testing.T) {
+	t.Parallel()
+	former := newBox(t, newStore()).start()
+	former.post("saved")
+	next := newBox(t, former.objects).start()
+	next.post("continued")
+	former.write("db", 0, []byte("unsaved"))
+	unsaved := former.describe()
+	former.objects.onWrite = func(name string) (bool, error) {
+		if strings.HasPrefix(name, asidePrefix) {
+			return false, objects.ErrFull
+		}
+		return true, nil
+	}
+	wantError(t, "CatchUp", former.CatchUp(t.Context()), objects.ErrFull)
+	former.wantContent(unsaved)
+	testkit.Must(t, former.GoBack(t.Context(), former.objects, 2, Label{}))
+	former.wantContent(next.describe())
+}
+
 func TestCatchUp_KeepsUnsavedChangesOfLastHolder(t *testing.T) {
 	t.Parallel()
 	holder := newBox(t, newStore()).start()
