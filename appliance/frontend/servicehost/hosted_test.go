@@ -30,19 +30,21 @@ import (
 type hostedEnv struct {
 	*testEnv
 	machines map[string]*hosting.Machine
+	program  *faultyProgram
 }
 
 func withHostedService(t *testing.T, houses int, fn func(*testing.T, hostedEnv)) {
 	names, machines := []string{"oak", "mill", "hill"}[:houses], map[string]*hosting.Machine{}
+	program := &faultyProgram{}
 	for _, name := range names {
-		machines[name] = hostingtest.NewMachine(t, "amd64", hostingtest.Files)
+		machines[name] = hostingtest.NewMachine(t, "amd64", program.run)
 	}
 	machines[names[houses-1]].Architecture = "arm64"
 	synctest.Test(t, func(t *testing.T) {
 		e := hostedEnv{&testEnv{Env: appliancetest.New(t, appliancetest.Config{
 			EnableWebUI: true, NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond},
 			ModifyConfig: func(b *appliancetest.Box, cfg *appliance.Config) { cfg.HostingMachine = machines[b.Name] },
-		})}, machines}
+		})}, machines, program}
 		e.oak = e.StartBox("oak", "Oak Street", e.Net.AddMachine())
 		e.oak.CreateCircle("Henhouse", "ada")
 		for _, name := range names[1:] {
@@ -212,6 +214,12 @@ func TestHosted_OutlivesTheInstallersHouseAndAccount(t *testing.T) {
 		}
 		e.removeAda()
 		e.write(e.mill, "post", "after the removal")
+		put, _ := e.callBucket("PUT", "a picture")
+		if _, text := e.callBucket("GET", ""); put != http.StatusOK || text != "a picture" {
+			t.Errorf("without an owner, the bucket answers %d and %q", put, text)
+		}
+		before = len(e.history(hill))
+		e.WaitUntil("a snapshot without an owner", time.Minute, func() bool { return len(e.history(hill)) > before })
 		hill.Stop()
 		hill.Start()
 		e.expect(e.mill, "post", "after the removal")

@@ -75,11 +75,8 @@ func (h *Host) Consent(s service.Service) error {
 
 // Withdraw records that the keeper does not allow a service on this box. If it ran here, the box stops
 // the program, saves its data, leaves the service to other boxes, and deletes its working copy.
-func (h *Host) Withdraw(id ident.ShardID) error { return h.store(consent{Service: id, IsDeclined: true}) }
-
-// isDeclined reports whether the current keeper has declined a service.
-func (h *Host) isDeclined(id ident.ShardID) bool {
-	return slices.Contains(h.currentConsents(), consent{Service: id, Keeper: h.cfg.Keeper(), IsDeclined: true})
+func (h *Host) Withdraw(id ident.ShardID) error {
+	return h.store(consent{Service: id, IsDeclined: true})
 }
 
 func (h *Host) currentConsents() []consent {
@@ -139,6 +136,7 @@ func (h *Host) targets() (_ map[ident.ShardID]target, freeMiB int, _ error) {
 	targets, freeMiB := map[ident.ShardID]target{}, max(0, int(h.cfg.Machine.MemoryBytes>>20)-BoxMemoryMiB)
 	for _, c := range h.currentConsents() {
 		i := slices.IndexFunc(services, func(s service.Service) bool { return s.ID == c.Service })
+		// mutant: keep the consent of a former keeper
 		if i < 0 || c.IsDeclined || c.Keeper != keeper || !services[i].IsHosted() || !services[i].DeletedAt.IsZero() {
 			continue
 		}

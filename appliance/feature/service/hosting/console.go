@@ -19,6 +19,8 @@ const (
 	MaxLogBytes = 256 << 10
 	// ExecTimeout is how long a command may run.
 	ExecTimeout = 5 * time.Minute
+	// MaxCommands limits the commands that run in a container at once. Each takes memory of the box.
+	MaxCommands = 8
 )
 
 // ErrNotRunning means that no reachable box runs the program.
@@ -109,7 +111,7 @@ func (h *Host) Exec(ctx context.Context, id ident.ShardID, args []string, stdin 
 func (h *Host) localExec(ctx context.Context, req execRequest) (Output, error) {
 	var program Container
 	if w := h.worker(req.Service); w != nil {
-		program = w.runningProgram()
+		w.update(func() { program = w.program })
 	}
 	if program == nil {
 		return Output{}, ErrNotRunning
@@ -117,7 +119,11 @@ func (h *Host) localExec(ctx context.Context, req execRequest) (Output, error) {
 	ctx, cancel := context.WithTimeout(ctx, ExecTimeout)
 	defer cancel()
 	var buffer logBuffer
-	code, err := program.Exec(ctx, req.Args, bytes.NewReader(req.Stdin), &buffer)
+	code, err := 0, errors.New("too many commands are running")
+	if release, ok := h.commands.Acquire(req.Service, MaxCommands); ok {
+		defer release()
+		code, err = program.Exec(ctx, req.Args, bytes.NewReader(req.Stdin), &buffer)
+	}
 	if err != nil { // the manager still needs the output until then
 		buffer.note("the command did not finish: %v", err)
 		code = 125 // as in "docker exec"

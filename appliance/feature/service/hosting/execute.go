@@ -37,6 +37,7 @@ func (w *worker) execute(stop, kill context.Context, g supervisor.Grant) error {
 	w.copyLock <- struct{}{}
 	defer func() { <-w.copyLock }()
 	e := &execution{worker: w, target: *w.target.Load(), fenced: w.copy.store.Fenced(w.runner.ETag(g.RunID))}
+	// mutant: save snapshots without the lease
 	if err := e.restore(stop); err != nil {
 		return err
 	}
@@ -44,29 +45,35 @@ func (w *worker) execute(stop, kill context.Context, g supervisor.Grant) error {
 	defer cancel()
 	defer context.AfterFunc(w.shutdown, func() { time.AfterFunc(StopTimeout+shutdownSaveTimeout, cancel) })()
 	err := e.run(stop, saving, g)
-	if !isHistoryTaken(err) {
-		e.save(saving, nil)
+	isRequested := errors.Is(err, supervisor.ErrRestart) || stop.Err() != nil || kill.Err() != nil
+	if cause := context.Cause(stop); errors.Is(cause, supervisor.ErrHung) {
+		err, isRequested, saving = cause, false, w.shutdown // kill may be done, but the run still holds the lease
 	}
-	w.update(func() {
-		isRequested := errors.Is(err, supervisor.ErrRestart) || stop.Err() != nil || kill.Err() != nil
-		if cause := context.Cause(stop); errors.Is(cause, supervisor.ErrHung) {
-			err, isRequested = cause, false
-		}
-		if w.program, w.status = nil, (BoxStatus{State: StateReady}); isRequested {
-			w.output.note("the program was stopped")
-			return
-		}
+	status := BoxStatus{State: StateReady}
+	if isRequested {
+		w.output.note("the program was stopped")
+	} else {
 		err = cmp.Or(err, errors.New("exit status 0"))
-		w.status.setProblem(StateFailed, err, ProblemExited)
+		status.setProblem(StateFailed, err, ProblemExited)
 		w.output.note("the program has ended: %v", err)
-	})
+	}
+	w.update(func() { w.program, w.status = nil, status })
+	e.saveLast(saving)
 	return err
 }
 
 // restore brings the working copy to the state from which the program must continue.
 func (e *execution) restore(ctx context.Context) error {
-	// A run that has just taken the lease has written it, and so sees all earlier snapshots. One that
-	// continues needs no others, and must also start while the circle has no majority.
+	// With an outdated record, an old image would run on newer data, and a request to go back that was
+	// done long ago would look pending. Only going back needs the circle to have a majority.
+	barrierCtx, cancel := context.WithTimeout(ctx, barrierTimeout)
+	defer cancel()
+	barrierErr := e.cfg.CircleBarrier(barrierCtx)
+	if s, err := e.cfg.Registry.ByName(e.target.Service.Name); err == nil && !e.target.isSameAs(target{Service: s, Limits: e.target.Limits}) {
+		wait(ctx, barrierTimeout, e.circleChanged)
+		return supervisor.ErrRestart
+	}
+	// A run that has just taken the lease has written it, and so sees all earlier snapshots.
 	if err := e.prepare(ctx, e.target); err != nil {
 		return err
 	}
@@ -80,7 +87,10 @@ func (e *execution) restore(ctx context.Context) error {
 		}
 	})
 	if err == nil && isGoingBack {
-		err = e.goBack(ctx, source.Seq)
+		if err = barrierErr; err == nil {
+			e.output.note("going back to snapshot %d", source.Seq)
+			err = e.copy.replica.GoBack(ctx, e.fenced, source.Seq, e.copy.label(e.target))
+		}
 	}
 	if err == nil && e.copy.dataSize != e.target.dataDiskSize() { // unsaved changes have delayed the resizing
 		if _, saveErr := e.save(ctx, nil); saveErr == nil {
@@ -90,27 +100,10 @@ func (e *execution) restore(ctx context.Context) error {
 	if err == nil {
 		err = e.copy.replica.MarkDirty()
 	}
-	if err != nil && ctx.Err() == nil && !errors.Is(err, supervisor.ErrRestart) {
+	if err != nil && ctx.Err() == nil {
 		e.update(func() { e.status.setProblem(StateFailed, err, ProblemRestore) })
 	}
 	return err
-}
-
-// goBack first makes sure that the request is the newest. With an outdated record, a request that
-// was done long ago would look pending.
-func (e *execution) goBack(ctx context.Context, seq uint64) error {
-	barrierCtx, cancel := context.WithTimeout(ctx, barrierTimeout)
-	defer cancel()
-	if err := e.cfg.CircleBarrier(barrierCtx); err != nil {
-		return fmt.Errorf("confirm the request to go back: %w", err)
-	}
-	current, err := e.cfg.Registry.ByName(e.target.Service.Name)
-	if err != nil || !current.IsHosted() || current.Program.GoBack != e.target.Service.Program.GoBack {
-		wait(ctx, barrierTimeout, e.circleChanged)
-		return cmp.Or(err, supervisor.ErrRestart)
-	}
-	e.output.note("going back to snapshot %d", seq)
-	return e.copy.replica.GoBack(ctx, e.fenced, seq, e.copy.label(e.target))
 }
 
 // run starts the program, saves its data until it has ended, and returns why it has ended.

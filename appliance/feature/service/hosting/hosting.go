@@ -25,6 +25,7 @@ import (
 	"redhen/board/container"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
+	"redhen/provision/slots"
 )
 
 // Config holds the dependencies of a Host. All fields are required.
@@ -76,6 +77,8 @@ type Host struct {
 	cfg  Config
 	wake chan struct{} // makes Run compare the workers with the consents
 
+	commands slots.Counter[ident.ShardID]
+
 	mu       sync.Mutex
 	consents []consent // the oldest first
 	workers  map[ident.ShardID]*worker
@@ -101,17 +104,18 @@ func (h *Host) Run(ctx context.Context) error {
 	h.closeRuntime() // containers outlive a process that was killed
 	defer h.closeRuntime()
 	defer workers.Wait()
-	for isFirst := true; ; isFirst = false {
+	for isDue := true; ; {
 		changed := h.cfg.CircleChanged()
-		if isFirst || h.isInUse() {
+		if isDue || slices.ContainsFunc(h.currentConsents(), func(c consent) bool { return !c.IsDeclined }) {
 			h.reconcile(ctx, &workers)
 		}
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-changed:
+			isDue = false
 		case <-h.wake:
-			h.reconcile(ctx, &workers)
+			isDue = true
 		}
 	}
 }
@@ -120,12 +124,6 @@ func (h *Host) closeRuntime() {
 	if err := h.cfg.Machine.Runtime.Close(); err != nil {
 		h.cfg.Logger.Warn("cannot remove the remains of containers", "err", err)
 	}
-}
-
-func (h *Host) isInUse() bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return slices.ContainsFunc(h.consents, func(c consent) bool { return !c.IsDeclined })
 }
 
 func signal(c chan struct{}) {
@@ -141,13 +139,15 @@ func (h *Host) reconcile(ctx context.Context, workers *sync.WaitGroup) {
 	if err != nil {
 		return // the box has no circle yet, or cannot read its state
 	}
+	defer h.removeUnusedDisks(targets) // without h.mu, because it waits while another disk is formatted
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for id, w := range h.workers {
-		if t, ok := targets[id]; ok && t.shouldRun() {
-			w.setTarget(t)
-		} else {
+		t, ok := targets[id]
+		if w.isUnwanted.Store(!ok || !t.shouldRun()); w.isUnwanted.Load() {
 			w.stop()
+		} else {
+			w.setTarget(t)
 		}
 	}
 	var reserved int64
@@ -160,7 +160,6 @@ func (h *Host) reconcile(ctx context.Context, workers *sync.WaitGroup) {
 		}
 	}
 	h.cfg.Machine.ReserveMemory(reserved)
-	h.removeUnusedDisks(func(id ident.ShardID) bool { _, ok := targets[id]; return ok || h.workers[id] != nil })
 }
 
 // startWorker must be called with h.mu held.
@@ -184,12 +183,12 @@ func (h *Host) startWorker(ctx context.Context, workers *sync.WaitGroup, t targe
 // after it has stopped hosting the service.
 const unsavedRetention = 30 * 24 * time.Hour
 
-func (h *Host) removeUnusedDisks(isUsed func(ident.ShardID) bool) {
+func (h *Host) removeUnusedDisks(targets map[ident.ShardID]target) {
 	disks, _ := h.cfg.Machine.Runtime.Disks() // the next call tries again
 	for name := range disks {
 		id, isData := parseDiskName(name)
 		run := h.cfg.runFile(id)
-		if isUsed(id) || isData && time.Since(run.LastUsed()) < unsavedRetention {
+		if _, ok := targets[id]; ok || h.worker(id) != nil || isData && time.Since(run.LastUsed()) < unsavedRetention {
 			continue
 		}
 		err := h.cfg.Machine.Runtime.RemoveDisk(name)

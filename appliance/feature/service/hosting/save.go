@@ -3,6 +3,7 @@ package hosting
 import (
 	"context"
 	"errors"
+	"os"
 	"sync"
 	"time"
 
@@ -57,10 +58,25 @@ func (e *execution) keepSaving(running, saving context.Context) error {
 	return nil
 }
 
+// saveLast saves the changes of a program that has ended. A box that no longer hosts the service has
+// no later chance, so it keeps the lease and tries again until it shuts down or hosts it again.
+func (e *execution) saveLast(ctx context.Context) {
+	for ; ; wait(ctx, snapshot.NextInterval(snapshot.Result{}), e.shutdown.Done()) {
+		_, err := e.save(ctx, nil)
+		if err == nil || isHistoryTaken(err) || !e.isUnwanted.Load() || ctx.Err() != nil || e.shutdown.Err() != nil {
+			return
+		}
+		e.update(func() { e.status.setProblem(StateBlocked, err, ProblemNotSaved) })
+	}
+}
+
 // save stores one snapshot and updates the status. pauser is nil if the program has ended.
 func (e *execution) save(ctx context.Context, pauser *snapshot.Pauser) (snapshot.Result, error) {
 	start := time.Now()
 	result, err := e.copy.replica.Save(ctx, e.fenced, pauser, e.copy.label(e.target))
+	if err != nil { // unsavedRetention begins now; if this fails, it began with the run
+		_ = os.Chtimes(string(e.cfg.runFile(e.id)), time.Time{}, time.Now())
+	}
 	usage, usageErr := e.copy.data.Usage()
 	e.update(func() {
 		if err != nil && !e.isUnsaved {

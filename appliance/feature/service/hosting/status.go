@@ -108,7 +108,7 @@ type BoxStatus struct {
 	Allowed      Limits `json:"allowed,omitzero"`
 	NeedsConsent bool   `json:"needs_consent,omitempty"`
 
-	// The remaining fields are set while the box runs the program.
+	// The remaining fields are set while the box runs the program, or cannot save its last changes.
 
 	// SavedAgo is the age of the newest state of the volumes that the circle is known to have.
 	SavedAgo    time.Duration `json:"saved_ago,omitempty"`
@@ -150,7 +150,7 @@ func (h *Host) localStatus(_ context.Context, id ident.ShardID) (BoxStatus, erro
 			t.Service, t.MemoryMiB = services[i], services[i].Program.MemoryMiB
 		}
 		status = BoxStatus{State: StateNotAllowed, Problem: h.obstacle(t.Service, t.MemoryMiB, freeMiB)}
-		if h.isDeclined(id) {
+		if slices.Contains(h.currentConsents(), consent{Service: id, Keeper: h.cfg.Keeper(), IsDeclined: true}) {
 			status.State = StateDeclined
 		}
 	case t.problem != "":

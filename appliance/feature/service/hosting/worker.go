@@ -23,8 +23,9 @@ import (
 const (
 	// A standby applies new snapshots in batches, which spares its card the pages that change often.
 	catchUpInterval = 30 * time.Second
-	// After a failure to prepare, the wait doubles up to maxPrepareDelay.
-	minPrepareDelay, maxPrepareDelay = 2 * time.Second, 5 * time.Minute
+	// After a failure to prepare, the wait doubles up to maxPrepareDelay. An attempt that runs out of
+	// room may have written gigabytes, so then it doubles up to maxFullDelay.
+	minPrepareDelay, maxPrepareDelay, maxFullDelay = 2 * time.Second, 5 * time.Minute, 2 * time.Hour
 )
 
 var errUnsaved = errors.New("keeping the lease, because the last changes are not saved")
@@ -40,6 +41,7 @@ type worker struct {
 	log      *slog.Logger
 
 	target        atomic.Pointer[target]
+	isUnwanted    atomic.Bool   // the box should not run the service at the moment
 	prepareAgain  chan struct{} // wakes standBy
 	circleChanged chan struct{} // makes the running program's settings be compared
 	runner        Runner
@@ -111,14 +113,14 @@ func wait(ctx context.Context, d time.Duration, wake <-chan struct{}) {
 // standBy keeps the working copy up to date whenever the program does not run here.
 func (w *worker) standBy() {
 	for failureDelay := minPrepareDelay; w.ctx.Err() == nil; {
-		delay := catchUpInterval
 		w.copyLock <- struct{}{}
 		err := w.prepare(w.ctx, *w.target.Load())
 		<-w.copyLock
-		if err == nil {
-			failureDelay = minPrepareDelay
-		} else {
-			delay, failureDelay = failureDelay, min(2*failureDelay, maxPrepareDelay)
+		delay := min(failureDelay, maxPrepareDelay)
+		if p := problemOf(err, ""); err == nil {
+			delay, failureDelay = catchUpInterval, minPrepareDelay
+		} else if failureDelay = min(2*failureDelay, maxFullDelay); p == ProblemVolumeFull || p == ProblemQuota {
+			delay = failureDelay
 		}
 		wait(w.ctx, delay, w.prepareAgain)
 	}
@@ -159,6 +161,7 @@ func (w *worker) call(req lease.Request) (tunnel.Reply, error) {
 		w.status.State = StateStarting
 	}
 	w.mu.Unlock()
+	// mutant: give the lease away although changes are unsaved
 	switch {
 	case req.Op == lease.OpAcquire && !isPrepared:
 		req.Op, req.Failure = lease.OpReportFailure, "not prepared"
@@ -166,10 +169,12 @@ func (w *worker) call(req lease.Request) (tunnel.Reply, error) {
 		return tunnel.Reply{}, errUnsaved
 	}
 	reply, err := w.runner.Call(context.WithoutCancel(w.ctx), req)
-	reply.Lease.ShouldHandOver = reply.Lease.ShouldHandOver && !isUnsaved
-	if err == nil && req.Op == lease.OpAcquire && !reply.Lease.IsHeld {
+	if isUnsaved { // neither a move nor a failing program is worth the changes
+		reply.Lease.ShouldHandOver, reply.Lease.HasNoStandby = false, true
+	}
+	if err == nil && !reply.Lease.IsHeld {
 		w.update(func() {
-			if w.isUnsaved = false; w.status.State == StateFailed { // it has handed over, and may try again
+			if w.isUnsaved = false; req.Op == lease.OpAcquire && w.status.State == StateFailed { // it may try again
 				w.status = BoxStatus{State: StateReady}
 			}
 		})
@@ -187,16 +192,10 @@ func (w *worker) currentStatus() BoxStatus {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	status := w.status
-	if w.program != nil {
+	if w.program != nil || w.isUnsaved {
 		status.SavedAgo = time.Since(w.savedAt)
 	}
 	return status
-}
-
-func (w *worker) runningProgram() Container {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.program
 }
 
 // runFile is the path of the file that holds the ID of a run that has not released the lease. It

@@ -190,7 +190,7 @@ func (c *workingCopy) closeData() error {
 			return err
 		}
 	}
-	c.data, c.dataSize, c.replica = nil, 0, nil
+	c.data, c.dataSize, c.replica, c.digest = nil, 0, nil, "" // the next disk may have other IDs
 	return nil
 }
 
