@@ -61,8 +61,9 @@ func addAddr(t *testing.T, iface, cidr string) {
 	check(t, netlink.AddrAdd(link, addr))
 }
 
-func reaches(addr string) bool {
-	conn, err := net.DialTimeout("tcp", addr, 200*time.Millisecond)
+func reaches(from, addr string) bool {
+	dialer := net.Dialer{Timeout: 200 * time.Millisecond, LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}}
+	conn, err := dialer.Dial("tcp", addr)
 	return err == nil && conn.Close() == nil
 }
 
@@ -148,7 +149,9 @@ func TestNetwork_ReachesOnlyTheInternet(t *testing.T) {
 	// The home network can use the box neither to reach a program nor as a router.
 	far := newFarHost(t)
 	fromHome := func() (program, routed bool) {
-		router.Run(func() { program, routed = reaches(s.Network.Addr().String()+":443"), reaches(far+":443") })
+		router.Run(func() { // the program would be allowed to reply to a public address
+			program, routed = reaches(internet, s.Network.Addr().String()+":443"), reaches(internet, far+":443")
+		})
 		return program, routed
 	}
 	router.Run(func() { check(t, netlink.RouteAdd(&netlink.Route{Gw: net.IP{192, 168, 1, 2}})) })
