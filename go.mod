@@ -26,8 +26,7 @@ require (
 	github.com/huin/goupnp v1.3.0 // asks a UPnP router for an exact port, which go-libp2p cannot do; go-libp2p already depends on it
 	github.com/insomniacslk/dhcp v0.0.0-20260901064844-234b97448fae // DHCP server for the Wi-Fi access point that a box opens
 	github.com/jackpal/go-nat-pmp v1.0.2 // asks a NAT-PMP router for an exact port; go-libp2p already depends on it
-	github.com/klauspost/compress v1.20.1 // decompresses zstd layers of container images; umoci already depends on it
-	github.com/klauspost/compress v1.20.1 // zstd for the snapshots of hosted services; go-diskfs already depends on it
+	github.com/klauspost/compress v1.20.1 // zstd for container images and the snapshots of hosted services; go-diskfs already depends on it
 	github.com/letsencrypt/pebble/v2 v2.10.1 // a real ACME certificate authority for tests
 	github.com/libdns/cloudflare v0.2.2 // DNS records for own domains at Cloudflare; it needs only libdns
 	github.com/libdns/desec v1.0.1 // ACME DNS-01 challenges for domains hosted at desec.io
