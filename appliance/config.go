@@ -96,7 +96,7 @@ type Config struct {
 	SendMail          alert.SendFunc                                      // nil means [mail.Send]
 	FallbackIssuer    string                                              // the OpenID Connect issuer while the circle has no public name; "" means none
 	RouterAddr        func(context.Context) (net.HardwareAddr, error)     // the hardware address of the default gateway; nil asks the kernel
-	HostingMachine    *hosting.Machine // runs hosted programs; nil means this machine
+	HostingMachine    *hosting.Machine                                    // runs hosted programs; nil means this machine
 	OnRunning         func(*Appliance)                                    // Serve calls it with each box that it runs, and with nil when that box has stopped
 
 	migrationErr error // set by Serve if the last step of the migration to encrypted storage failed
