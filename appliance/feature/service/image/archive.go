@@ -19,6 +19,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
 	"redhen/appliance/i18n"
+	"redhen/provision/statedir"
 )
 
 // maxArchiveEntries limits the files and folders in an archive, not those in its layers.
@@ -26,34 +27,44 @@ const maxArchiveEntries = 4096
 
 var errNoArchive = i18n.Refusal("image-damaged", "image.no-archive")
 
-// Import copies an image from a tar archive to the store. The archive is an OCI image layout or the
-// output of "docker save", and may be compressed with gzip or zstd. Import needs room for the
-// uncompressed archive in tempDir, and leaves nothing there even if the box crashes.
+// Import is [Receive] followed by [Source.Save].
 func Import(ctx context.Context, store Store, content io.Reader, tempDir string, o Options) (Info, error) {
-	spool, err := os.CreateTemp(tempDir, "image-")
+	s, err := Receive(ctx, content, tempDir, o)
 	if err != nil {
 		return Info{}, err
 	}
-	defer spool.Close()
+	return s.saveAndClose(ctx, store)
+}
+
+// Receive reads a tar archive and finds the image in it. The archive is an OCI image layout or the
+// output of "docker save", and may be compressed with gzip or zstd. The source keeps the uncompressed
+// archive in a file in tempDir that has no name, so a crash leaves nothing there.
+func Receive(ctx context.Context, content io.Reader, tempDir string, o Options) (_ *Source, err error) {
+	spool, err := os.CreateTemp(tempDir, statedir.ImportSpoolPrefix+"*")
+	if err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			spool.Close()
+		}
+	}()
 	if err := os.Remove(spool.Name()); err != nil {
-		return Info{}, err
+		return nil, err
 	}
 	a := &archive{spool: spool, files: map[string]v1.Descriptor{}, links: map[string]string{}, offsets: map[v1.Hash]int64{}}
-	if err := a.receive(content, o.maxBytes()); err != nil {
-		return Info{}, err
+	if err := a.receive(content, o); err != nil {
+		return nil, err
 	}
-	c := &copier{Options: o, source: a, store: store, image: record{}}
-	if err := a.addImages(ctx, c); err != nil {
-		return Info{}, damaged(err)
-	} else if c.isAmbiguous {
-		return Info{}, errSeveralImages
+	s := &Source{origin: a, maxBytes: o.maxBytes(), image: record{}}
+	if err := a.addImages(ctx, s); err != nil {
+		return nil, damaged(err)
+	} else if s.isAmbiguous {
+		return nil, errSeveralImages
 	}
 	// An archive may have only some platforms of its index, so the index cannot name what is stored.
-	described, err := json.Marshal(c.image.blobs())
-	if err != nil {
-		return Info{}, err
-	}
-	return c.save(ctx, digestOfBytes(described).String())
+	described, _ := json.Marshal(s.image.blobs()) // descriptors always encode
+	return s, s.finish(digestOfBytes(described).String())
 }
 
 // archive gives random access to the files of a tar archive, whose contents lie in one spool file.
@@ -65,7 +76,10 @@ type archive struct {
 	offsets map[v1.Hash]int64
 }
 
-func (a *archive) receive(content io.Reader, limit int64) error {
+func (a *archive) Close() error { return a.spool.Close() }
+
+func (a *archive) receive(content io.Reader, o Options) error {
+	limit := o.maxBytes()
 	// The limit on the stream leaves room for the tar headers.
 	stream, _, err := decompress(content, limit+maxArchiveEntries<<10)
 	if err != nil {
@@ -84,6 +98,8 @@ func (a *archive) receive(content io.Reader, limit int64) error {
 			return damaged(err)
 		case h.Size > limit-a.size:
 			return tooLarge(limit)
+		case o.HasRoom != nil && !o.HasRoom(h.Size):
+			return i18n.Refusal("no-room", "image.no-room")
 		}
 		if err := a.addEntry(h, entries); err != nil {
 			return err
@@ -101,7 +117,7 @@ func (a *archive) addEntry(h *tar.Header, content io.Reader) error {
 	case tar.TypeReg:
 		hash := sha256.New()
 		n, err := io.Copy(io.MultiWriter(a.spool, hash), content)
-		if _, isLocal := errors.AsType[*fs.PathError](err); isLocal {
+		if e, ok := errors.AsType[*fs.PathError](err); ok && e.Op == "write" {
 			return err
 		} else if err != nil {
 			return damaged(err)
@@ -123,29 +139,29 @@ func (a *archive) file(dir, name string) v1.Descriptor {
 }
 
 // addImages finds the archive's table of contents, which may be in a folder, and adds its images.
-func (a *archive) addImages(ctx context.Context, c *copier) error {
+func (a *archive) addImages(ctx context.Context, s *Source) error {
 	for _, name := range slices.Sorted(maps.Keys(a.files)) {
 		switch dir, base := path.Split(name); {
 		case base == "index.json" && a.file(dir, "oci-layout").Size > 0:
 			var index manifest
-			if err := c.readJSON(ctx, a.files[name], &index); err != nil {
+			if err := s.readJSON(ctx, a.files[name], &index); err != nil {
 				return err
 			}
-			return c.addManifest(ctx, index)
+			return s.addManifest(ctx, index)
 		case base == "manifest.json" && path.Dir(path.Clean(dir)) == "/":
-			return a.addDockerImages(ctx, c, dir)
+			return a.addDockerImages(ctx, s, dir)
 		}
 	}
 	return errNoArchive
 }
 
 // addDockerImages reads the format that "docker save" wrote before version 25.
-func (a *archive) addDockerImages(ctx context.Context, c *copier, dir string) error {
+func (a *archive) addDockerImages(ctx context.Context, s *Source, dir string) error {
 	var images []struct {
 		Config string
 		Layers []string
 	}
-	if err := c.readJSON(ctx, a.file(dir, "manifest.json"), &images); err != nil {
+	if err := s.readJSON(ctx, a.file(dir, "manifest.json"), &images); err != nil {
 		return err
 	} else if len(images) > maxManifests {
 		return errSeveralImages
@@ -155,7 +171,7 @@ func (a *archive) addDockerImages(ctx context.Context, c *copier, dir string) er
 		for _, name := range image.Layers {
 			m.Layers = append(m.Layers, a.file(dir, name))
 		}
-		if err := c.addImage(ctx, m); err != nil {
+		if err := s.addImage(ctx, m); err != nil {
 			return err
 		}
 	}

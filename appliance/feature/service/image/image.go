@@ -52,17 +52,15 @@ type Store interface {
 	Delete(ctx context.Context, names ...string) error
 }
 
-// Options configures [Pull] and [Import]. The zero value is valid.
+// Options configures [Resolve] and [Receive]. The zero value is valid.
 type Options struct {
 	// Login is sent to the registry. It is never stored.
 	Login Login
 	// AllowsLocalRegistry lets the reference name a registry on the home network or on this machine,
 	// and lets it use plain HTTP. A registry on the internet can never redirect the box there.
 	AllowsLocalRegistry bool
-	// Check can refuse the image before anything is stored. UnpackedBytes is still zero.
-	Check func(Info) error
-	// Progress receives the number of bytes that have been stored, and their total.
-	Progress func(done, total int64)
+	// HasRoom, if set, reports whether the temporary directory can take that many more bytes.
+	HasRoom func(bytes int64) bool
 	// MaxBytes lowers [MaxStoredBytes]. The limit on the unpacked size shrinks in proportion.
 	MaxBytes int64
 

@@ -92,12 +92,15 @@ func TestPull_StoresBothArchitecturesAndFetchesEachLayerOnce(t *testing.T) {
 		})
 	})
 	store, o := objectstest.New(), keeper
-	var done, total int64
-	o.Progress = func(d, n int64) { done, total = d, n }
-	info, err := Pull(t.Context(), store, r.Push(t, "wiki:1", build(t, "amd64", "base", "x"), build(t, "arm64", "base", "y"), build(t, "s390x", "z")), o)
-	if err != nil || done != total || done == 0 {
-		t.Fatalf("Pull: %v, after %d of %d bytes", err, done, total)
+	source, err := Resolve(t.Context(), r.Push(t, "wiki:1", build(t, "amd64", "base", "x"), build(t, "arm64", "base", "y"), build(t, "s390x", "z")), o)
+	if err != nil {
+		t.Fatal(err)
 	}
+	var done, total int64
+	if err := source.Save(t.Context(), store, func(d, n int64) { done, total = d, n }); err != nil || done != total || done == 0 {
+		t.Fatalf("Save: %v, after %d of %d bytes", err, done, total)
+	}
+	info := source.Info()
 	if p := info.Platforms["arm64"]; fmt.Sprint(info.Architectures(), p.Ports, p.Volumes, p.Cmd) != "[amd64 arm64] [22 3000] [/data] [/bin/0]" || p.UnpackedBytes == 0 {
 		t.Errorf("Pull = %+v", info)
 	}
@@ -159,8 +162,8 @@ func TestPull_RefusesBeforeStoring(t *testing.T) {
 	ref := r.Push(t, "wiki:1", build(t, "arm64", "a"))
 	_, err = Pull(t.Context(), store, ref, Options{AllowsLocalRegistry: true, MaxBytes: 100})
 	wantMessage(t, err, "image.too-large")
-	_, err = Pull(t.Context(), store, ref, Options{AllowsLocalRegistry: true, Check: func(Info) error { return i18n.NewError("image.several") }})
-	wantMessage(t, err, "image.several")
+	_, err = importBytes(t, store, imagetest.Archive(t, build(t, "arm64", "a")), Options{HasRoom: func(int64) bool { return false }})
+	wantMessage(t, err, "image.no-room")
 	secure := httptest.NewTLSServer(r.Handler)
 	defer secure.Close()
 	_, err = Pull(t.Context(), store, secure.URL+"/wiki:1", keeper)

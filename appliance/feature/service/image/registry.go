@@ -23,17 +23,15 @@ import (
 )
 
 const (
-	// maxPullTime limits a whole pull.
-	maxPullTime = 6 * time.Hour
+	// maxResolveTime limits [Resolve], and maxPullTime limits [Source.Save].
+	maxResolveTime = 90 * time.Second
+	maxPullTime    = 6 * time.Hour
 	// maxResumes is how often the download of one blob continues after a broken connection.
 	maxResumes = 5
 
 	manifestTypes = "application/vnd.oci.image.index.v1+json, application/vnd.oci.image.manifest.v1+json, " +
 		"application/vnd.docker.distribution.manifest.list.v2+json, application/vnd.docker.distribution.manifest.v2+json"
 )
-
-// CodeLogin is the code of the error for a registry that wants a login, or refuses the given one.
-const CodeLogin = "registry-login"
 
 // CleanReference returns the image reference in a text as people paste it, such as "docker pull
 // gitea/gitea:1.22" or the address of a page on Docker Hub. It keeps the prefix "http://".
@@ -68,25 +66,33 @@ func CleanReference(text string) (string, error) {
 	return ref, nil
 }
 
-// Pull copies an image from a registry to the store. It accepts what [CleanReference] accepts, and
-// does not fetch layers that the store has. After a failure, the complete layers stay for the next
-// attempt until [Prune] deletes them.
+// Pull is [Resolve] followed by [Source.Save].
 func Pull(ctx context.Context, store Store, reference string, o Options) (Info, error) {
-	ctx, cancel := context.WithTimeout(ctx, maxPullTime)
+	s, err := Resolve(ctx, reference, o)
+	if err != nil {
+		return Info{}, err
+	}
+	return s.saveAndClose(ctx, store)
+}
+
+// Resolve finds an image in its registry, without fetching its layers. It accepts what
+// [CleanReference] accepts.
+func Resolve(ctx context.Context, reference string, o Options) (*Source, error) {
+	ctx, cancel := context.WithTimeout(ctx, maxResolveTime)
 	defer cancel()
 	r, err := connect(ctx, reference, o)
 	if err != nil {
-		return Info{}, err
+		return nil, err
 	}
 	top, digest, err := r.resolve(ctx)
 	if err != nil {
-		return Info{}, err
+		return nil, err
 	}
-	c := &copier{Options: o, source: r, store: store, image: record{}}
-	if err := c.addManifest(ctx, top); err != nil {
-		return Info{}, err
+	s := &Source{origin: r, maxBytes: o.maxBytes(), image: record{}}
+	if err := s.addManifest(ctx, top); err != nil {
+		return nil, err
 	}
-	return c.save(ctx, digest)
+	return s, s.finish(digest)
 }
 
 // registry is a session with the repository of one reference.
@@ -95,6 +101,9 @@ type registry struct {
 	client   http.Client
 	hasLogin bool
 }
+
+// Close does nothing, because each request has its own connection.
+func (r *registry) Close() error { return nil }
 
 // connect finds the registry's protocol and logs in.
 func connect(ctx context.Context, reference string, o Options) (*registry, error) {
@@ -217,9 +226,9 @@ func (r *registry) explain(ctx context.Context, err error) error {
 	code, key := "registry-unreachable", "image.unreachable"
 	switch {
 	case wantsLogin && r.hasLogin:
-		code, key = CodeLogin, "image.login.refused"
+		code, key = "registry-login", "image.login.refused"
 	case wantsLogin:
-		code, key = CodeLogin, "image.login"
+		code, key = "registry-login", "image.login"
 	case status == http.StatusNotFound:
 		code, key = "image-unknown", "image.unknown"
 	case status == http.StatusTooManyRequests:

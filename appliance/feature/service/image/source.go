@@ -37,11 +37,12 @@ func tooLarge(limit int64) error {
 	return i18n.Refusal("image-too-large", "image.too-large", "size", fmt.Sprint(limit>>20, " MiB"))
 }
 
-// source is a registry or an archive.
-type source interface {
+// origin is a registry or an archive.
+type origin interface {
 	// open returns the unverified content of a blob or a manifest. The error matches
 	// [fs.ErrNotExist] if an archive lacks it.
 	open(ctx context.Context, d v1.Descriptor) (io.ReadCloser, error)
+	io.Closer
 }
 
 // manifest has the fields of both an index and an image manifest.
@@ -51,12 +52,14 @@ type manifest struct {
 	Layers    []v1.Descriptor
 }
 
-// copier copies one image from a source to a store.
-type copier struct {
-	Options
-	source source
-	store  Store
+// Source is an image that has been found in a registry or an archive, but is not stored yet. The
+// caller must close it.
+type Source struct {
+	origin
+	maxBytes int64
 
+	digest        string
+	totalBytes    int64 // of all blobs
 	image         record
 	otherSystems  []string // the platforms in the source that no box can run
 	manifestsRead int
@@ -68,27 +71,27 @@ func isSupported(p v1.Platform) bool {
 }
 
 // addManifest adds the images that an index or an image manifest describes.
-func (c *copier) addManifest(ctx context.Context, m manifest) error {
+func (s *Source) addManifest(ctx context.Context, m manifest) error {
 	if m.Manifests == nil {
-		return c.addImage(ctx, m)
+		return s.addImage(ctx, m)
 	}
 	// An index may also have builds for newer processors, such as amd64/v3. The baseline sorts first.
 	variantOf := func(d v1.Descriptor) string { return cmp.Or(d.Platform, &v1.Platform{}).Variant }
 	slices.SortStableFunc(m.Manifests, func(a, b v1.Descriptor) int { return cmp.Compare(variantOf(a), variantOf(b)) })
 	for _, d := range m.Manifests {
 		if p := d.Platform; p != nil && !isSupported(*p) {
-			c.addOtherSystem(*p)
+			s.addOtherSystem(*p)
 			continue
-		} else if p != nil && p.Variant != "" && c.image[p.Architecture] != nil && variantOf(m.Manifests[0]) != p.Variant {
+		} else if p != nil && p.Variant != "" && s.image[p.Architecture] != nil && variantOf(m.Manifests[0]) != p.Variant {
 			continue
 		}
-		if c.manifestsRead++; c.manifestsRead > maxManifests {
+		if s.manifestsRead++; s.manifestsRead > maxManifests {
 			return errSeveralImages
 		}
 		var child manifest
-		err := c.readJSON(ctx, d, &child)
+		err := s.readJSON(ctx, d, &child)
 		if err == nil {
-			err = c.addManifest(ctx, child)
+			err = s.addManifest(ctx, child)
 		}
 		// "docker save" writes the whole index, but only the platforms that were pulled.
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -98,24 +101,24 @@ func (c *copier) addManifest(ctx context.Context, m manifest) error {
 	return nil
 }
 
-func (c *copier) addOtherSystem(p v1.Platform) {
+func (s *Source) addOtherSystem(p v1.Platform) {
 	name := fmt.Sprintf("%.16s/%.16s", p.OS, p.Architecture)
-	if p.OS != "" && p.OS != "unknown" && len(c.otherSystems) < 8 && !slices.Contains(c.otherSystems, name) {
-		c.otherSystems = append(c.otherSystems, name)
+	if p.OS != "" && p.OS != "unknown" && len(s.otherSystems) < 8 && !slices.Contains(s.otherSystems, name) {
+		s.otherSystems = append(s.otherSystems, name)
 	}
 }
 
-func (c *copier) addImage(ctx context.Context, m manifest) error {
+func (s *Source) addImage(ctx context.Context, m manifest) error {
 	var file v1.ConfigFile
-	if err := c.readJSON(ctx, m.Config, &file); err != nil {
+	if err := s.readJSON(ctx, m.Config, &file); err != nil {
 		return err
 	}
 	if p := (v1.Platform{OS: file.OS, Architecture: file.Architecture}); !isSupported(p) {
-		c.addOtherSystem(p)
+		s.addOtherSystem(p)
 		return nil
 	}
-	if first := c.image[file.Architecture]; first != nil {
-		c.isAmbiguous = c.isAmbiguous || first.Config.Digest != m.Config.Digest
+	if first := s.image[file.Architecture]; first != nil {
+		s.isAmbiguous = s.isAmbiguous || first.Config.Digest != m.Config.Digest
 		return nil
 	}
 	if len(m.Layers) > maxLayers {
@@ -128,7 +131,7 @@ func (c *copier) addImage(ctx context.Context, m manifest) error {
 	for _, d := range m.Layers {
 		v.Layers = append(v.Layers, v1.Descriptor{Digest: d.Digest, Size: d.Size})
 	}
-	c.image[file.Architecture] = v
+	s.image[file.Architecture] = v
 	return nil
 }
 
@@ -146,11 +149,11 @@ func platformOf(c v1.Config) Platform {
 	return p
 }
 
-func (c *copier) readJSON(ctx context.Context, d v1.Descriptor, into any) error {
+func (s *Source) readJSON(ctx context.Context, d v1.Descriptor, into any) error {
 	if d.Size > maxJSONBytes || d.Digest.Algorithm != "sha256" {
 		return damaged(errors.New("invalid descriptor"))
 	}
-	r, err := c.source.open(ctx, d)
+	r, err := s.open(ctx, d)
 	if err != nil {
 		return err
 	}
@@ -165,81 +168,87 @@ func (c *copier) readJSON(ctx context.Context, d v1.Descriptor, into any) error 
 	return nil
 }
 
-// save stores the images that were added, under the given digest.
-func (c *copier) save(ctx context.Context, digest string) (Info, error) {
-	total, err := c.check(digest)
-	if err != nil {
-		return Info{}, err
+// finish names the images that were added, or returns the reason why they cannot be stored.
+func (s *Source) finish(digest string) error {
+	if len(s.image) == 0 && len(s.otherSystems) > 0 {
+		return i18n.Refusal("image-processor", "image.processor", "systems", strings.Join(s.otherSystems, ", "))
+	} else if len(s.image) == 0 {
+		return damaged(errors.New("no image found"))
 	}
-	if err := c.image.write(ctx, c.store, pendingPrefix+strings.TrimPrefix(digest, "sha256:")); err != nil {
-		return Info{}, err
-	}
-	if err := c.copyBlobs(ctx, total); err != nil {
-		return Info{}, err
-	}
-	for _, v := range c.image {
-		if err := v.measure(ctx, c.store, c.maxBytes()*(maxUnpackedBytes/MaxStoredBytes)); err != nil {
-			return Info{}, err
-		}
-	}
-	return c.image.info(digest), c.image.write(ctx, c.store, recordName(digest))
-}
-
-// check returns the total size of the blobs, or the reason why the image is not to be stored.
-func (c *copier) check(digest string) (total int64, err error) {
-	if len(c.image) == 0 && len(c.otherSystems) > 0 {
-		return 0, i18n.Refusal("image-processor", "image.processor", "systems", strings.Join(c.otherSystems, ", "))
-	} else if len(c.image) == 0 {
-		return 0, damaged(errors.New("no image found"))
-	}
-	for _, blob := range c.image.blobs() {
+	s.digest = digest
+	for _, blob := range s.image.blobs() {
 		if blob.Size < 0 || blob.Digest.Algorithm != "sha256" {
-			return 0, damaged(errors.New("invalid descriptor"))
-		} else if blob.Size > c.maxBytes()-total {
-			return 0, tooLarge(c.maxBytes())
+			return damaged(errors.New("invalid descriptor"))
+		} else if blob.Size > s.maxBytes-s.totalBytes {
+			return tooLarge(s.maxBytes)
 		}
-		total += blob.Size
+		s.totalBytes += blob.Size
 	}
-	if c.Check != nil {
-		err = c.Check(c.image.info(digest))
-	}
-	return total, err
+	return nil
 }
 
-// copyBlobs copies the blobs that the store lacks.
-func (c *copier) copyBlobs(ctx context.Context, total int64) error {
+// Info describes the image. UnpackedBytes and Files are zero until Save has succeeded.
+func (s *Source) Info() Info { return s.image.info(s.digest) }
+
+// Save copies the image to a store, except for the layers that the store has. It may be called once.
+// It passes the bytes that are stored, and their total, to progress, which may be nil. After a
+// failure, the complete layers stay for the next attempt until [Prune] deletes them.
+func (s *Source) Save(ctx context.Context, store Store, progress func(done, total int64)) error {
+	ctx, cancel := context.WithTimeout(ctx, maxPullTime)
+	defer cancel()
+	if err := s.image.write(ctx, store, pendingPrefix+strings.TrimPrefix(s.digest, "sha256:")); err != nil {
+		return err
+	}
+	var done int64
+	err := s.copyBlobs(ctx, store, func(n int64) {
+		if done += n; progress != nil {
+			progress(done, s.totalBytes)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	for _, v := range s.image {
+		if err := v.measure(ctx, store, s.maxBytes*(maxUnpackedBytes/MaxStoredBytes)); err != nil {
+			return err
+		}
+	}
+	return s.image.write(ctx, store, recordName(s.digest))
+}
+
+func (s *Source) saveAndClose(ctx context.Context, store Store) (Info, error) {
+	defer s.Close()
+	err := s.Save(ctx, store, nil)
+	return s.Info(), err
+}
+
+func (s *Source) copyBlobs(ctx context.Context, store Store, report func(int64)) error {
 	isStored := map[string]bool{}
-	for e, err := range c.store.List(ctx, blobPrefix, "") {
+	for e, err := range store.List(ctx, blobPrefix, "") {
 		if err != nil {
 			return err
 		}
 		isStored[e.Name] = true
 	}
-	var done int64
-	report := func(n int64) {
-		if done += n; c.Progress != nil {
-			c.Progress(done, total)
-		}
-	}
-	for _, blob := range c.image.blobs() {
+	for _, blob := range s.image.blobs() {
 		if isStored[blobName(blob.Digest)] {
 			report(blob.Size)
-		} else if err := c.copyBlob(ctx, blob, report); err != nil {
+		} else if err := s.copyBlob(ctx, store, blob, report); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (c *copier) copyBlob(ctx context.Context, blob v1.Descriptor, report func(int64)) error {
-	r, err := c.source.open(ctx, blob)
+func (s *Source) copyBlob(ctx context.Context, store Store, blob v1.Descriptor, report func(int64)) error {
+	r, err := s.open(ctx, blob)
 	if err != nil {
-		return damaged(err)
+		return cmp.Or(ctx.Err(), damaged(err))
 	}
 	defer r.Close()
 	v := newVerifier(r, blob)
 	v.report = report
-	err = c.store.Put(ctx, blobName(blob.Digest), v, nil)
+	err = store.Put(ctx, blobName(blob.Digest), v, nil)
 	return cmp.Or(v.failure, err)
 }
 
