@@ -1,6 +1,7 @@
 package appliance
 
 import (
+	"context"
 	"net/netip"
 	"path/filepath"
 	"runtime"
@@ -8,12 +9,14 @@ import (
 	serviceregistry "redhen/appliance/feature/service"
 	"redhen/appliance/feature/service/hosting"
 	"redhen/appliance/feature/service/objects"
+	"redhen/appliance/feature/service/program"
 	"redhen/appliance/health/facts"
 	"redhen/board"
 	"redhen/board/container"
 	"redhen/images/disk/datapart/mkext4"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // newProgramHost creates the component that runs the programs of hosted services on this box.
@@ -30,6 +33,24 @@ func (a *Appliance) newProgramHost() *hosting.Host {
 		},
 		ProgramNetwork: container.NetworkConfig{IsCircleName: a.gateway.ServesName, HouseAddrs: a.ownAddrs},
 		ServeHTTPS:     a.gateway.ServeVisitors,
+	})
+}
+
+// newProgramManager creates the component through which users install and operate hosted services.
+func (a *Appliance) newProgramManager() *program.Manager {
+	return program.New(program.Config{
+		Services: a.Services(), Host: a.programHost, ViewCircleState: a.raftNode.ViewCircleState, TempDir: a.dataPath, Logger: a.log,
+		Store: func(id ident.ShardID) objects.Store { return serviceregistry.Objects(a.raftNode.Space(id)) },
+		SetAsideData: func(ctx context.Context, id ident.ShardID) ([]serviceregistry.SetAsideData, error) {
+			return serviceregistry.ListSetAsideData(ctx, a.raftNode.Space(id))
+		},
+		Issuer: a.oidcIssuer,
+		Origin: func(s serviceregistry.Service) string { return a.serviceOrigin(s.Site) },
+		HasRoom: func(bytes int64) bool {
+			free, err := a.freeSpace()
+			return err != nil || free-bytes > facts.DiskReserveBytes
+		},
+		LogEvent: func(ctx context.Context, e circlestate.Event) error { return a.statusMonitor.LogEvent(ctx, e) },
 	})
 }
 

@@ -20,6 +20,7 @@ import (
 	"redhen/appliance/feature/activity/dailymail"
 	"redhen/appliance/feature/service/email"
 	"redhen/appliance/feature/service/hosting"
+	"redhen/appliance/feature/service/program"
 	"redhen/appliance/feature/service/tunnel"
 	"redhen/appliance/feature/sharelink"
 	"redhen/appliance/files/integrity"
@@ -66,6 +67,7 @@ type frontends struct {
 	oidcProvider     *oidc.Provider
 	serviceHost      *servicehost.Host
 	programHost      *hosting.Host
+	programManager   *program.Manager
 	serviceEmails    *email.Addresses
 	dailyMail        *dailymail.Mailer
 	dataDisks        *dataDiskManager    // nil unless the box runs from an SD card
@@ -107,6 +109,7 @@ func (a *Appliance) openFrontends() (err error) {
 	a.s3Handler = s3.NewHandler(s3.Config{Node: a.raftNode, Buckets: a.Buckets(), IsOwnHost: a.isOwnHost, ThrottleVisitor: a.gateway.VisitorBandwidthShaper.Throttle, Logger: a.log})
 	a.serviceHost = a.newServiceHost()
 	a.programHost = a.newProgramHost()
+	a.programManager = a.newProgramManager()
 	a.claimGuard = web.NewClaimPolicy("", a.codelessClaimWindow(), nil).WithAltCode(a.isValidClaimCode)
 	a.openFeatures()
 	if !a.servesHTTP() {

@@ -21,8 +21,9 @@ import (
 
 // servicesFeature connects external programs to the circle, and lets users log in to them.
 func (a *Appliance) servicesFeature() feature {
+	services := ops.Services{Circle: a.circle, Console: a.serviceConsole(), Move: a.serviceHost.Move, Audit: a.auditLog}
 	f := feature{
-		operations: ops.Services{Circle: a.circle, Console: a.serviceConsole(), Move: a.serviceHost.Move, Audit: a.auditLog}.Operations(),
+		operations: append(services.Operations(), ops.Programs{Services: services, Manager: a.programManager}.Operations()...),
 		services:   []service{{name: "OpenID Connect key", run: a.oidcProvider.Run}},
 	}
 	f.services = append(f.services, service{name: "client secrets", run: func(ctx context.Context) error {
@@ -32,7 +33,7 @@ func (a *Appliance) servicesFeature() feature {
 	if !a.boxIdentity.IsKeyless {
 		pages := &servicesui.Pages{Services: a.serviceConsole()}
 		f.jobs = append(f.jobs, a.programHost.Run) // as a job, it can save the programs' data during shutdown
-		f.pages = []page.Routes{pages.Routes(), siteloginui.AuthorizeRoutes(a.oidcProvider)}
+		f.pages = []page.Routes{pages.Routes(), pages.ProgramRoutes(), siteloginui.AuthorizeRoutes(a.oidcProvider)}
 		f.pages = append(f.pages, siteloginui.EmailPages{Services: a.Services(), Addresses: a.serviceEmails}.Routes())
 	}
 	return f
@@ -91,6 +92,8 @@ func (a *Appliance) openOIDCProvider() {
 		ViewCircleState: a.raftNode.ViewCircleState, Revocations: a.sessionRevocations, Emails: a.serviceEmails, Now: a.raftNode.AgreedTime, Logger: a.log,
 		IsLeader:      func(ctx context.Context) bool { return a.gateway.CircleLeader(ctx) == a.boxIdentity.ID },
 		PeerTransport: func(box ident.BoxID) http.RoundTripper { return peerhttp.Transport(a.p2pHost, box, oidcPeerEndpoint) },
+
+		PresetRedirectURIs: func(s serviceregistry.Service) []string { return a.serviceConsole().PresetRedirectURIs(s) },
 	})
 	peerhttp.Handle(a.p2pHost, oidcPeerEndpoint, http.HandlerFunc(a.oidcProvider.ServeForwardedToken))
 }
@@ -109,6 +112,6 @@ func (a *Appliance) oidcIssuer() string {
 func (a *Appliance) serviceConsole() serviceregistry.Console {
 	return serviceregistry.Console{
 		Registry: a.Services(), Hostnames: a.gateway.SiteHosts, OriginForHost: a.gateway.OriginForHost,
-		Issuer: a.oidcIssuer, ConnectedRunners: a.serviceHost.Runners, Bucket: a.leaseBucket,
+		Issuer: a.oidcIssuer, ConnectedRunners: a.serviceHost.Runners, Bucket: a.leaseBucket, DescribeProgram: a.programManager.Describe,
 	}
 }

@@ -20,17 +20,18 @@ const noIssuerText = "none, because the circle has no public name (see redhen do
 
 func (a *app) serviceCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "service", Short: "Give another program a login, a public name and a bucket", Args: cobra.NoArgs,
+		Use: "service", Short: "Run programs on the boxes, or give others a login, a public name and a bucket", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(
 		a.serviceListCommand(), a.serviceCreateCommand(), a.serviceSetCommand(), a.serviceTokenCommand(), a.serviceRunCommand(),
-		managerCommand("move NAME", "Stop the program of a service, and let a standby runner take over", a.moveService),
+		managerCommand("move NAME", "Stop the program of a service, and let another box or a standby runner take over", a.moveService),
 		managerCommand("secret NAME", "Create a new OpenID Connect client secret, which replaces the old one", a.resetClientSecret),
 		managerCommand("revoke NAME ID", "Revoke a runner token", a.revokeRunnerToken),
 		managerCommand("remove NAME", "Turn a service off, and delete it with its bucket after 30 days", a.removeService),
 		managerCommand("restore NAME", "Restore a removed service", a.restoreService),
 	)
+	cmd.AddCommand(a.hostedServiceCommands()...)
 	return cmd
 }
 
@@ -130,7 +131,7 @@ func (a *app) removeService(ctx context.Context, as string, args []string) error
 
 func (a *app) restoreService(ctx context.Context, as string, args []string) error {
 	err := api.RestoreService.Run(ctx, a.apiClient(), api.ServiceRequest{Service: args[0], As: as})
-	return a.printSuccessIfOK(err, "Restored %s. Start its runners again.", args[0])
+	return a.printSuccessIfOK(err, "Restored %s. If it has runners, start them again.", args[0])
 }
 
 // printService prints the result of a request that returns a service.
@@ -149,10 +150,13 @@ func writeService(w io.Writer, s service.Overview) {
 	fmt.Fprintln(w, s.Name)
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	row := func(label, value string) { fmt.Fprintf(table, "  %s\t%s\n", label, value) }
-	if len(s.Runners) == 0 {
+	if len(s.Runners) == 0 && s.Program == nil {
 		row("Runners", "none (only needed to host the program; see redhen service token)")
 	} else {
 		row("Address", cmp.Or(s.URL, "/~"+s.Name+"/ at any box (no public address yet)"))
+	}
+	if s.Program != nil {
+		writeProgram(row, s.Name, s.Program)
 	}
 	row("Audience", s.Audience)
 	row("Managers", strings.Join(s.Managers, ", "))

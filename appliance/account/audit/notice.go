@@ -13,16 +13,18 @@ type Kind string
 
 // The kinds of notice. The comments name the subject, if the kind has one.
 const (
-	FilesRead     Kind = "files"         // the user's own files, or all of the user's data
-	SpaceRead     Kind = "export"        // the title of an album, a shared folder, a site or a bucket
-	PhotoImport   Kind = "import"        // an import lists the photos that the user already has
-	AppPassword   Kind = "app-password"  // the credential's label
-	AccessKey     Kind = "access-key"    // the credential's label
-	RunnerToken   Kind = "runner-token"  // the service
-	ClientSecret  Kind = "client-secret" // the service
-	AccessChanged Kind = "access"        // the bucket, site or service
-	OnlyAtHome    Kind = "only-at-home"  // "Password only at home" was turned on or off
-	PasswordReset Kind = "reset"         // the keeper who issued the reset link, if any
+	FilesRead      Kind = "files"           // the user's own files, or all of the user's data
+	SpaceRead      Kind = "export"          // the title of an album, a shared folder, a site or a bucket
+	PhotoImport    Kind = "import"          // an import lists the photos that the user already has
+	AppPassword    Kind = "app-password"    // the credential's label
+	AccessKey      Kind = "access-key"      // the credential's label
+	RunnerToken    Kind = "runner-token"    // the service
+	ClientSecret   Kind = "client-secret"   // the service
+	ProgramChanged Kind = "program"         // the hosted service
+	ProgramCommand Kind = "program-command" // the hosted service
+	AccessChanged  Kind = "access"          // the bucket, site or service
+	OnlyAtHome     Kind = "only-at-home"    // "Password only at home" was turned on or off
+	PasswordReset  Kind = "reset"           // the keeper who issued the reset link, if any
 )
 
 // isRead reports whether one task of this kind takes many requests.

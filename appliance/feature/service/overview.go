@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -31,6 +32,8 @@ type Overview struct {
 	Domains         []DomainStatus `json:"domains,omitempty"`
 	Runners         []RunnerStatus `json:"runners,omitempty"`
 	RemovedAt       time.Time      `json:"removed_at,omitzero"` // set for a removed service
+	// Program is set for a hosted service.
+	Program *ProgramOverview `json:"program,omitempty"`
 	// IsReadOnly marks a service in the list of a keeper who does not manage it.
 	IsReadOnly bool `json:"read_only,omitempty"`
 
@@ -66,7 +69,7 @@ type RunnerStatus struct {
 }
 
 // Console adds the host names and the live state of the runners to a Registry, for the frontends
-// with which managers administer services. All fields are required.
+// with which managers administer services. All fields but DescribeProgram are required.
 type Console struct {
 	Registry
 	Hostnames     *hostnames.Manager
@@ -75,6 +78,8 @@ type Console struct {
 	// ConnectedRunners asks all boxes which runners of a service are connected to them.
 	ConnectedRunners func(context.Context, ident.ShardID) []lease.RunnerStatus
 	Bucket           func(ident.ShardID) lease.Bucket
+	// DescribeProgram asks all boxes about a hosted service. If it is nil, overviews have no Program.
+	DescribeProgram func(context.Context, Service) *ProgramOverview
 }
 
 // maxConcurrentOverviews limits the number of services about which other boxes are asked at once.
@@ -112,8 +117,8 @@ func (c Console) isKeeper(user ident.AccountID) (is bool) {
 }
 
 // Overview describes one service in the language of ctx.
-func (c Console) Overview(ctx context.Context, s Service) (Overview, error) {
-	o := Overview{
+func (c Console) Overview(ctx context.Context, s Service) (o Overview, _ error) {
+	o = Overview{
 		Name: s.Name, Issuer: c.Issuer(), Audience: s.AudienceName(), RedirectURIs: append([]string{}, s.RedirectURIs...),
 		LogoutURIs: s.LogoutURIs, ClientType: s.ClientType(), HasClientSecret: s.HasClientSecret(), RemovedAt: s.DeletedAt,
 	}
@@ -124,6 +129,12 @@ func (c Console) Overview(ctx context.Context, s Service) (Overview, error) {
 		status, advice := c.Hostnames.DomainState(domain).Translate(i18n.FromContext(ctx), time.Now())
 		o.Domains = append(o.Domains, DomainStatus{domain, status, advice})
 	}
+	var describing sync.WaitGroup // an offline box must not delay the page twice
+	var program *ProgramOverview
+	if s.IsHosted() && s.DeletedAt.IsZero() && c.DescribeProgram != nil {
+		describing.Go(func() { program = c.DescribeProgram(ctx, s) })
+	}
+	defer func() { describing.Wait(); o.Program = program }()
 	runners, err := c.Runners(s)
 	if err != nil {
 		return o, err
@@ -153,6 +164,7 @@ func (c Console) Overview(ctx context.Context, s Service) (Overview, error) {
 // Faults returns the names of the services that are down, and of those whose data is not being
 // saved. It leaves out removed services.
 func (c Console) Faults(ctx context.Context) (down, unsaved []string) {
+	c.DescribeProgram = nil
 	list, _ := c.Overviews(ctx, "") // a service that cannot be read is not expected to run
 	for _, o := range list {
 		if o.RemovedAt.IsZero() && o.IsDown() {

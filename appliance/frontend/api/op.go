@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"encoding/json"
+	"io"
 	"net/http"
 
 	"redhen/appliance/i18n"
@@ -169,6 +170,16 @@ func (op StreamOp[In, Line]) Job() Op[In, Job[Line]] { return Op[In, Job[Line]](
 
 // RawOp declares an operation whose response is not JSON, such as a file.
 type RawOp[In any] Declaration
+
+// OpenBody sends a request to a box and returns the body of a successful response, which the caller
+// must close.
+func (op RawOp[In]) OpenBody(ctx context.Context, c *Client, in In) (io.ReadCloser, error) {
+	resp, err := c.open(ctx, Declaration(op), in)
+	if err != nil {
+		return nil, err
+	}
+	return resp.Body, nil
+}
 
 // Open sends a request to a box and returns the response, whatever its status. The caller must close
 // the response body.

@@ -46,7 +46,7 @@ func (p *Provider) ParseAuthRequest(query string) (AuthRequest, error) {
 		return AuthRequest{}, &Error{"invalid_client", "The client_id is not the name of a service."}
 	case err != nil:
 		return AuthRequest{}, err
-	case !s.AllowsRedirectURI(params.Get("redirect_uri")):
+	case !s.AllowsRedirectURI(params.Get("redirect_uri")) && !p.isPresetRedirectURI(s, params.Get("redirect_uri")):
 		return AuthRequest{}, invalidRequest("The redirect_uri is not registered for this service.")
 	}
 	a := AuthRequest{Service: s, provider: p, params: params}
@@ -54,6 +54,10 @@ func (p *Provider) ParseAuthRequest(query string) (AuthRequest, error) {
 		a.hint, a.hintErr = p.verifyIDTokenHint(hint, s.Name)
 	}
 	return a, nil
+}
+
+func (p *Provider) isPresetRedirectURI(s service.Service, uri string) bool {
+	return p.cfg.PresetRedirectURIs != nil && slices.Contains(p.cfg.PresetRedirectURIs(s), uri)
 }
 
 // Validate checks the remaining parameters. The caller reports an error with [AuthRequest.ErrorURL].

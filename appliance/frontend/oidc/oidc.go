@@ -63,6 +63,8 @@ type Config struct {
 	Emails          *email.Addresses
 	Vault           *vault.Vault
 	ViewCircleState func(func(circlestate.View) error) error
+	// PresetRedirectURIs, if set, returns redirect URIs that a service need not register.
+	PresetRedirectURIs func(service.Service) []string
 	// IsLeader reports whether this box leads the circle shard.
 	IsLeader func(context.Context) bool
 	// PeerTransport returns a transport to [Provider.ServeForwardedToken] at another box.

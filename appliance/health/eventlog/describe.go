@@ -72,6 +72,8 @@ func withFullNames(v circlestate.View, e circlestate.Event) circlestate.Event {
 	switch e.Type {
 	case "account-added", "password-reset", "passkey-added", "app-password-revoked", "review-needed", "home-password-on", "home-password-off", "home-password-restored":
 		userAttrs = []string{"name"}
+	case "program-installed", "program-went-back", "hosting-allowed", "hosting-withdrawn":
+		userAttrs = []string{"name"}
 	case eventSpaceResumed:
 		userAttrs = []string{"space"}
 		if s, ok := v.SpaceByName(e.Attrs["space"]); ok && v.IsAlbum(s) { // show the owner instead: an album's name is random and its title is private

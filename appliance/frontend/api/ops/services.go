@@ -127,13 +127,17 @@ func (s Services) move(ctx context.Context, user manager, in api.ServiceRequest)
 	if err != nil {
 		return service.Overview{}, err
 	}
+	notRunning, noStandby, notMoved := "services.error.not-running", "services.error.no-standby", "services.error.not-moved"
+	if found.IsHosted() {
+		notRunning, noStandby, notMoved = "program.error.not-running", "program.error.no-standby", "program.error.not-moved"
+	}
 	switch err := s.Move(ctx, found.ID); {
 	case errors.Is(err, servicehost.ErrNotRunning):
-		return service.Overview{}, i18n.Refusal("service-not-running", "services.error.not-running")
+		return service.Overview{}, i18n.Refusal("service-not-running", notRunning)
 	case errors.Is(err, servicehost.ErrNoStandby):
-		return service.Overview{}, i18n.Refusal("no-standby", "services.error.no-standby")
+		return service.Overview{}, i18n.Refusal("no-standby", noStandby)
 	case err != nil:
-		return service.Overview{}, i18n.Refusal("service-not-moved", "services.error.not-moved")
+		return service.Overview{}, i18n.Refusal("service-not-moved", notMoved)
 	}
 	return s.Console.Overview(ctx, found)
 }

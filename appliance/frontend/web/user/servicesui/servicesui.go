@@ -28,7 +28,11 @@ const (
 )
 
 // Pages serves the Services page.
-type Pages struct{ Services service.Console }
+type Pages struct {
+	Services service.Console
+
+	installations installations
+}
 
 // Routes returns the handlers and the template of the page.
 func (p *Pages) Routes() page.Routes {
@@ -51,6 +55,7 @@ type serviceBody struct {
 	RedirectText, LogoutText, ThisHouse string
 	CanFailOver                         bool
 	FormatTime                          func(time.Time) string
+	ProgramStatus                       programStatus
 	ManagerNames                        map[string]string // display names by login name
 }
 
@@ -68,13 +73,19 @@ func (p *Pages) render(q *page.Request, f *page.Form) error {
 	if err != nil {
 		return err
 	}
-	return q.Render("services", page.Page{Title: q.Translate("services.title"), ActiveTab: "more", Form: f, Body: list})
+	return q.Render("services", page.Page{Title: q.Translate("services.title"), ActiveTab: "more", Form: f, Body: struct {
+		List         []service.Overview
+		ShowsHosting bool
+	}{list, len(hostingOf(q)) > 0}})
 }
 
 func (p *Pages) renderService(q *page.Request, f *page.Form, name string) error {
 	s, err := p.Services.Lookup(q.UserSession.Account, name)
 	if err != nil {
 		return err
+	}
+	if i, _ := p.installationOf(q); i != nil && q.R.Method == http.MethodGet {
+		return p.handleProgress(q)
 	}
 	body := serviceBody{
 		RedirectText: strings.Join(s.RedirectURIs, "\n"), LogoutText: strings.Join(s.LogoutURIs, "\n"),
@@ -84,6 +95,7 @@ func (p *Pages) renderService(q *page.Request, f *page.Form, name string) error 
 	if body.Overview, err = p.Services.Overview(q.R.Context(), s); err != nil {
 		return err
 	}
+	body.ProgramStatus = newProgramStatus(q, name, body.Program)
 	names := q.UserNames()
 	for i, login := range body.Managers { // in the order of EditorIDs
 		body.ManagerNames[login] = cmp.Or(names[s.EditorIDs[i]], login)

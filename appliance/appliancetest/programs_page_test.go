@@ -1,0 +1,235 @@
+//go:build long
+
+package appliancetest_test
+
+import (
+	"archive/tar"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance"
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/service"
+	"redhen/appliance/feature/service/hosting"
+	"redhen/appliance/feature/service/hosting/hostingtest"
+	"redhen/appliance/feature/service/image/imagetest"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/page/pagetest"
+	"redhen/appliance/health/eventlog"
+	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/testtier/testkit"
+)
+
+// programEnv is a circle of two houses whose boxes have amd64 processors and 2 GiB of memory. Anna
+// keeps the box at Mill Lane and Ben the one at Oak Lane. Robin keeps none.
+type programEnv struct {
+	*appliancetest.Env
+	mill, oak        *appliancetest.Box
+	anna, ben, robin *appliancetest.Browser
+}
+
+func withProgramCircle(t *testing.T, fn func(*testing.T, programEnv)) {
+	machines := map[string]*hosting.Machine{"mill": hostingtest.NewMachine(t, "amd64", hostingtest.Files), "oak": hostingtest.NewMachine(t, "amd64", hostingtest.Files)}
+	synctest.Test(t, func(t *testing.T) {
+		e := programEnv{Env: appliancetest.New(t, appliancetest.Config{
+			EnableWebUI: true, NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond},
+			ModifyConfig: func(b *appliancetest.Box, cfg *appliance.Config) { cfg.HostingMachine = machines[b.Name] },
+		})}
+		e.mill, e.oak = e.StartBox("mill", "Mill Lane", e.Net.AddMachine()), e.StartBox("oak", "Oak Lane", e.Net.AddMachine())
+		e.mill.CreateCircle("Henhouse", "anna")
+		e.oak.Join(e.mill, "ben")
+		e.mill.AddAccount("robin")
+		e.WaitForReplication(2, 5*time.Minute)
+		e.WaitSettled()
+		e.anna, e.ben, e.robin = e.mill.LoggedInBrowser("anna"), e.oak.LoggedInBrowser("ben"), e.mill.LoggedInBrowser("robin")
+		fn(t, e)
+	})
+}
+
+// notesImage returns an image whose program gets the given argument.
+func notesImage(t *testing.T, arch, argument string, ports ...string) imagetest.Image {
+	config := imagetest.Config{Entrypoint: []string{"/notes"}, Cmd: []string{argument}, Volumes: map[string]struct{}{"/data": {}}, ExposedPorts: map[string]struct{}{}}
+	for _, port := range ports {
+		config.ExposedPorts[port] = struct{}{}
+	}
+	return imagetest.New(t, arch, config, imagetest.Files(t, map[string]string{"notes": argument}))
+}
+
+func (e programEnv) visit(method, name, body string) pagetest.Response {
+	return e.mill.NewBrowser().Do(method, "/~notes/"+name, strings.NewReader(body))
+}
+
+func TestProgramPages_InstallOperateAndGoBack(t *testing.T) {
+	registry := imagetest.NewRegistry(t, nil)
+	first := registry.Push(t, "notes:1", notesImage(t, "amd64", "first", "22/tcp", "3000/tcp"))
+	erasing := string(imagetest.Archive(t, notesImage(t, "amd64", "erase")))
+	withProgramCircle(t, func(t *testing.T, e programEnv) {
+		const path = "/services/notes"
+		form := e.anna.Get("/services").Click("@program.install").Click("@program.other").WantText("${REDHEN_URL}")
+		form.Submit("@program.install.button", "service", "Notes", "image", "docker pull "+first, "audience", "public", "disk", "64 MB",
+			"env", "GREETING=\"<b>hello\\nworld\"", "secrets", "KEY=s3cret\nOLD=gone").WantText("@program.progress.text")
+		consent := e.anna.WaitForText(path+"/progress", "@hosting.ask|service=notes").WantText("256 MB", "64 MB", "@hosting.warning.kernel")
+		e.anna.Get(path).WantText("@program.status.no-consent")
+		consent.Submit("@hosting.allow", "password", "wrong").WantStatus(422)
+		consent.Submit("@hosting.allow", "password", appliancetest.PasswordFor("anna")).WantText("@hosting.allowed|service=notes")
+		e.anna.WaitForText(path, "@program.state.running|house=Mill Lane").WantText("@program.status.no-standby").WantNo("s3cret", "@services.runners.text")
+		e.visit("GET", "", "").WantHTML("[/notes first]", "KEY=s3cret", "REDHEN_PORT=3000")
+		e.anna.PostForm(path, "do", "move").WantText("@program.error.no-standby")
+
+		for _, page := range []string{"settings", "log", "command", "history", "data"} {
+			e.robin.Get(path + "/" + page).WantText("@trouble.service-unknown.what")
+		}
+		for _, page := range []string{"settings", "stop", "command", "history"} {
+			e.ben.PostForm(path+"/"+page, "command", "ls", "snapshot", "1").WantText("@trouble.service-unknown.what")
+		}
+		e.mill.LoggedInBrowser("ben").PostForm("/hosting/notes", "do", "withdraw").WantText("isn’t your box")
+		e.ben.Get("/").WantText("@hosting.ask|service=notes")
+		e.ben.Get("/hosting/notes").Submit("@hosting.decline")
+		e.ben.Get("/").WantNo("@hosting.ask|service=notes")
+		stale := e.ben.Get("/services").Click("@hosting.title").Click("@hosting.allow")
+
+		settings := e.anna.Get(path+"/settings").WantNo("s3cret", "<b>hello")
+		settings.Submit("@program.update.button", "memory", "0,5 GB", "secrets", "KEY=").WantText("@services.saved")
+		e.anna.WaitForText("/", "@hosting.ask|service=notes")
+		time.Sleep(time.Second)
+		stale.Submit("@hosting.allow", "password", appliancetest.PasswordFor("ben")).WantText("@program.error.limits|memory=512 MB|disk=64 MB").
+			Submit("@hosting.allow", "password", appliancetest.PasswordFor("ben"))
+		e.anna.WaitForText(path, "@program.move").WantText("@program.state.ready|house=Oak Lane")
+		e.visit("GET", "", "").WantHTML("KEY=s3cret", "GREETING=<b>hello\nworld").WantNo("OLD=gone")
+		e.visit("PUT", "diary", "dear").WantStatus(200)
+		time.Sleep(15 * time.Second)
+		e.anna.Get(path).WantText("seconds ago").Submit("@program.move").WantText("@services.moved")
+		e.anna.WaitForText(path, "@program.state.running|house=Oak Lane")
+		e.anna.Get(path+"/log").WantText("started with [/notes first]", "Oak Lane", "Mill Lane")
+		e.anna.PostForm(path+"/command", "command", `echo "<i>a b"`).WantText("<i>a b").WantNo("<i>a b</")
+		e.anna.PostForm(path+"/command", "command", `echo "a`).WantText("@program.error.quote")
+
+		e.anna.PostMultipart(path+"/settings", "archive=notes 2.tar", erasing)
+		e.anna.WaitForText(path+"/log", "started with [/notes erase]")
+		time.Sleep(20 * time.Second)
+		e.visit("GET", "diary", "").WantStatus(404)
+		history := e.anna.Get(path+"/history").WantText("notes 2.tar", "@program.history.before-change")
+		id := history.Matches(`(?s)class="tag".*?history\?snapshot=(\d+)`)[0]
+		if files := tarContents(t, e.anna.Get(path+"/data?snapshot="+id).Body); files["data/diary"] != "dear" {
+			t.Errorf("the download has %q", files)
+		}
+		e.anna.Get(path + "/data?snapshot=999").WantText("@program.error.snapshot")
+		e.anna.Get(path + "/history?snapshot=" + id).Submit("@program.go-back").WantText(first)
+		time.Sleep(30 * time.Second)
+		e.visit("GET", "diary", "").WantHTML("dear")
+
+		e.anna.Get(path).Submit("@program.stop")
+		e.anna.WaitForText(path, "@program.status.stopped")
+		e.anna.PostForm(path+"/command", "command", "ls").WantText("@program.error.not-running")
+		e.anna.PostForm(path+"/settings", "args", "exit")
+		e.anna.Get(path).Submit("@program.start")
+		e.anna.WaitForText(path, "@program.problem.exited")
+		e.ben.Get("/hosting").Submit("@hosting.withdraw").WantText("@program.state.declined|house=Oak Lane")
+		for _, want := range []string{"installed notes 2.tar", "to run at Mill Lane", "stopped allowing", "back to an earlier time"} {
+			if !slices.ContainsFunc(e.oak.RecentEvents(), func(l eventlog.Line) bool { return strings.Contains(l.Description, want) }) {
+				t.Errorf("the circle's log lacks %q", want)
+			}
+		}
+	})
+}
+
+func tarContents(t *testing.T, archive string) map[string]string {
+	files := map[string]string{}
+	for r := tar.NewReader(strings.NewReader(archive)); ; {
+		h, err := r.Next()
+		if err == io.EOF {
+			return files
+		}
+		testkit.Must(t, err)
+		content, _ := io.ReadAll(r)
+		files[h.Name] = string(content)
+	}
+}
+
+func TestProgramPages_RefuseWithoutLeavingAService(t *testing.T) {
+	var isBroken atomic.Bool
+	good := notesImage(t, "amd64", "first", "80/tcp")
+	layers, _ := good.Layers()
+	layer, _ := layers[0].Digest()
+	registry := imagetest.NewRegistry(t, func(next http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if name, password, _ := r.BasicAuth(); strings.Contains(r.URL.Path, "/private/") && name+password != "annatoken" {
+				w.WriteHeader(http.StatusUnauthorized)
+			} else if isBroken.Load() && strings.HasSuffix(r.URL.Path, layer.Hex) {
+				w.WriteHeader(http.StatusBadGateway)
+			} else {
+				next.ServeHTTP(w, r)
+			}
+		})
+	})
+	public, private := registry.Push(t, "notes:1", good), registry.Push(t, "private:1", good)
+	archiveOf := func(image imagetest.Image) string { return string(imagetest.Archive(t, image)) }
+	withProgramCircle(t, func(t *testing.T, e programEnv) {
+		for want, fields := range map[string][]string{
+			"@program.error.no-image":                          {},
+			"@image.reference":                                 {"image", "two words"},
+			"@program.error.size":                              {"image", public, "memory", "lots"},
+			"@program.error.memory|size=2 GB|free=1536 MB":     {"image", public, "memory", "2G"},
+			"@trouble.hosted-disk.do":                          {"image", public, "disk", "5 GB"},
+			"@trouble.hosted-port.what":                        {"image", public, "port", "65536"},
+			"@trouble.hosted-volume.do":                        {"image", public, "volumes", "data"},
+			"@program.error.twice|name=A":                      {"image", public, "env", "A=1", "secrets", "A=2"},
+			"@trouble.hosted-secret-missing.what|name=A":       {"image", public, "secrets", "A="},
+			"@program.error.no-arguments":                      {"archive=a.tar", archiveOf(imagetest.New(t, "amd64", imagetest.Config{}))},
+			"@program.error.preset":                            {"preset", "mastodon"},
+			"@trouble.service-name-taken.what":                 {"image", public, "service", "ben"},
+			"@image.no-archive":                                {"archive=photo.jpg", "JFIF"},
+			"@program.error.no-port":                           {"archive=a.tar", archiveOf(notesImage(t, "amd64", "a"))},
+			"@program.error.processor|image=arm64|boxes=amd64": {"archive=a.tar", archiveOf(notesImage(t, "arm64", "a", "80"))},
+		} {
+			e.anna.PostMultipart("/programs", append([]string{"service", "notes"}, fields...)...).WantStatus(422).WantText(want)
+		}
+		e.robin.PostForm("/programs", "service", "notes", "image", public).WantText("@image.local|registry=" + registry.Listener.Addr().String())
+
+		isBroken.Store(true)
+		e.anna.PostForm("/programs", "service", "notes", "image", public, "port", "81")
+		e.anna.WaitForText("/", "@program.failed|service=notes")
+		e.anna.Get("/services/notes/progress").WantText("502").WantHTML(`value="81"`)
+		e.robin.PostMultipart("/programs", "service", "notes", "archive=a.tar", archiveOf(good)).Submit("@program.cancel").WantText("@program.cancelled")
+		if list, err := e.mill.Services().List(); err != nil || len(list) > 0 {
+			t.Fatalf("the refusals have left %d services, %v", len(list), err)
+		}
+
+		isBroken.Store(false)
+		e.anna.Get("/programs?preset=gitea").Submit("@program.install.button", "service", "notes", "image", private).WantText("@program.registry.hint").
+			Submit("@program.install.button", "service", "notes", "image", private, "registry-login", "anna", "registry-password", "token", "cross", "yes")
+		e.anna.WaitForText("/services/notes/progress", "@program.stored")
+		s, err := e.mill.Services().ByName("notes")
+		testkit.Must(t, err)
+		env, err := e.mill.Services().Environment(s, nil)
+		hasKey := slices.ContainsFunc(env, func(v string) bool { return strings.HasPrefix(v, "GITEA__security__SECRET_KEY=") && len(v) > 60 })
+		if err != nil || !hasKey || s.AudienceName() != "public" || s.Program.Preset != "gitea" || s.Program.Port != 3000 || len(s.Program.Args) != 3 || !s.Program.CanCrossArchitectures {
+			t.Errorf("the preset has become %+v, %v", s.Program, err)
+		}
+		e.anna.PostForm("/programs", "service", "notes", "image", public).WantText("@program.error.installed")
+
+		// Ben has the socket of his box, and acts in Anna's name.
+		e.WaitSettled()
+		stop := api.UpdateProgramRequest{Service: "notes", As: "anna", ProgramSettings: service.ProgramSettings{IsStopped: new(true)}}
+		_, err = atSocket(t, e.oak, api.UpdateProgram.Job(), stop)(t.Context(), func(api.ProgramProgress) {})
+		testkit.Must(t, err)
+		e.anna.WaitForText("/", "@audit.program")
+	})
+}
+
+func TestProgramPages_NeedThePublicName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := appliancetest.New(t, appliancetest.Config{EnableWebUI: true, ModifyConfig: func(_ *appliancetest.Box, cfg *appliance.Config) { cfg.FallbackIssuer = "" }})
+		box := e.StartBox("mill", "Mill Lane", e.Net.AddMachine())
+		box.CreateCircle("Henhouse", "anna")
+		anna := box.LoggedInBrowser("anna")
+		anna.Get("/programs").WantText("@program.error.no-public-name")
+		anna.PostMultipart("/programs", "service", "notes", "archive=a.tar", "x").WantText("@program.error.no-public-name")
+	})
+}

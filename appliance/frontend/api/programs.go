@@ -1,0 +1,114 @@
+package api
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+
+	"redhen/appliance/feature/service"
+)
+
+var (
+	// InstallProgram stores a container image and makes it the program of a service, which it creates
+	// if necessary. It stops, and leaves no new service, if the client disconnects.
+	InstallProgram = StreamOp[InstallProgramRequest, ProgramProgress]{Route: "POST /v1/services/{service}/program", Access: User}
+	// UpdateProgram changes the image or the settings of a hosted service, or stops or starts it.
+	UpdateProgram = StreamOp[UpdateProgramRequest, ProgramProgress]{Route: "PUT /v1/services/{service}/program", Access: User}
+	// UploadProgram is like InstallProgram or UpdateProgram for an image in an archive. The body is the
+	// JSON of their request, followed at once by the archive.
+	UploadProgram = StreamOp[UploadProgramRequest, ProgramProgress]{Route: "PUT /v1/services/{service}/archive", Access: User}
+	// ListSnapshots lists the saved states of a hosted service, newest first.
+	ListSnapshots = Op[SnapshotListRequest, []service.Snapshot]{Route: "GET /v1/services/{service}/snapshots", Access: User}
+	// RollBackService returns the data, the image and the settings of a hosted service to a snapshot.
+	RollBackService = Op[SnapshotRequest, service.Snapshot]{Route: "POST /v1/services/{service}/rollback", Access: User}
+	// DownloadServiceData returns a snapshot as a tar archive.
+	DownloadServiceData = RawOp[SnapshotRequest]{Route: "GET /v1/services/{service}/data", Access: User}
+	// GetServiceLog returns the recent output of a hosted service at each box, the newest last.
+	GetServiceLog = Op[ServiceRequest, []service.Output]{Route: "GET /v1/services/{service}/log", Access: User}
+	// ExecInService runs a command in the container of a hosted service, and waits for it to end.
+	ExecInService = Op[ExecRequest, service.Output]{Route: "POST /v1/services/{service}/exec", Access: User}
+
+	// ListHosting lists the hosted services, and what this box does for each.
+	ListHosting = Op[None, []service.HostingOverview]{Route: "GET /v1/hosting", Access: BoxKeeper}
+	// AllowHosting allows a hosted service to run on this box, with its present limits.
+	AllowHosting = Op[AllowHostingRequest, None]{Route: "PUT /v1/hosting/{service}", Access: BoxKeeper, NeedsPassword: true}
+	// WithdrawHosting ends or declines the hosting of a service on this box.
+	WithdrawHosting = Op[WithdrawHostingRequest, None]{Route: "DELETE /v1/hosting/{service}", Access: BoxKeeper}
+)
+
+// InstallProgramRequest describes a new hosted service.
+type InstallProgramRequest struct {
+	Service string `json:"-" path:"service"`
+	As      string `json:"-" query:"as" self:"true"` // the login name of the user who acts
+	service.ProgramSettings
+	Preset   string `json:"preset,omitempty"`   // gitea, gotosocial or vaultwarden
+	Audience string `json:"audience,omitempty"` // managers, circle or public; a preset implies public
+}
+
+// UpdateProgramRequest changes a hosted service.
+type UpdateProgramRequest struct {
+	Service string `json:"-" path:"service"`
+	As      string `json:"-" query:"as" self:"true"` // the login name of the user who acts
+	service.ProgramSettings
+}
+
+// UploadProgramRequest installs or updates a program from an archive.
+type UploadProgramRequest struct {
+	Service  string `json:"-" path:"service"`
+	As       string `json:"-" query:"as" self:"true"` // the login name of the user who acts
+	IsUpdate bool   `json:"-" query:"update"`
+	Upload
+}
+
+// ProgramProgress is one line of the response to an installation or an update.
+type ProgramProgress struct {
+	DoneBytes  int64             `json:"done"`             // of the image
+	TotalBytes int64             `json:"total"`            // of the image, as it is stored
+	Result     *service.Overview `json:"result,omitempty"` // set in the last line after a success
+	Error      *Error            `json:"error,omitempty"`  // set in the last line after a failure
+}
+
+func (p ProgramProgress) finalStatus() (bool, *Error) { return p.Result != nil, p.Error }
+
+// SnapshotListRequest asks for the history of a hosted service.
+type SnapshotListRequest struct {
+	Service  string `json:"-" path:"service"`
+	As       string `json:"-" query:"as" self:"true"` // the login name of the user who acts
+	WantsAll bool   `json:"-" query:"all"`            // instead of a selection
+}
+
+// SnapshotRequest names a snapshot of a hosted service.
+type SnapshotRequest struct {
+	Service string `json:"-" path:"service"`
+	As      string `json:"-" query:"as" self:"true"` // the login name of the user who acts
+	// Snapshot is an ID, an age such as 2h, or a time in the format of RFC 3339. A download may omit
+	// it for the newest.
+	Snapshot string `json:"-" query:"snapshot"`
+}
+
+// ExecRequest describes a command to run in a container.
+type ExecRequest struct {
+	Service string   `json:"-" path:"service"`
+	As      string   `json:"-" query:"as" self:"true"` // the login name of the user who acts
+	Args    []string `json:"args"`
+	Input   string   `json:"input,omitempty"` // for its standard input
+}
+
+// AllowHostingRequest gives consent to a service. If it has limits, the request is refused if the
+// service asks for more.
+type AllowHostingRequest struct {
+	Service   string `json:"-" path:"service"`
+	MemoryMiB int    `json:"-" query:"memory_mib"`
+	DiskMiB   int    `json:"-" query:"disk_mib"`
+}
+
+// WithdrawHostingRequest names a hosted service.
+type WithdrawHostingRequest struct {
+	Service string `json:"-" path:"service"`
+}
+
+// NewUploadProgramRequest returns the request that carries out r with the image in an archive.
+func NewUploadProgramRequest(r InstallProgramRequest, isUpdate bool, archive io.Reader) UploadProgramRequest {
+	settings, _ := json.Marshal(r) // its types always encode
+	return UploadProgramRequest{r.Service, r.As, isUpdate, Upload{Content: io.MultiReader(bytes.NewReader(settings), archive)}}
+}

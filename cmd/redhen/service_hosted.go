@@ -1,0 +1,353 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"text/tabwriter"
+	"time"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"redhen/appliance/feature/service"
+	"redhen/appliance/feature/service/settingtext"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n/userinput"
+)
+
+// hostedServiceCommands returns the subcommands of "service" for programs that the boxes run.
+func (a *app) hostedServiceCommands() []*cobra.Command {
+	return []*cobra.Command{
+		a.programCommand("install", "Install a container image as a service that the boxes run"),
+		a.programCommand("update", "Change the image or the settings of a hosted service"),
+		managerCommand("stop NAME", "Stop a hosted service, and keep its data", a.stopService(true, "%s is stopping.")),
+		managerCommand("start NAME", "Start a hosted service that was stopped", a.stopService(false, "%s is starting.")),
+		managerCommand("log NAME", "Print the recent output of a hosted service", a.printServiceLog),
+		a.serviceExecCommand(), a.serviceHistoryCommand(), a.serviceDownloadCommand(),
+		managerCommand("rollback NAME SNAPSHOT", "Return a hosted service to a snapshot, given by its ID or by an age such as 2h", a.rollBackService),
+		a.serviceHostingCommand(),
+		keeperCommand("allow NAME", "Allow a hosted service to run on this box, with your internet address and this box's kernel", a.allowHosting),
+		keeperCommand("withdraw NAME", "Decline or end the hosting of a service on this box", a.withdrawHosting),
+	}
+}
+
+func keeperCommand(use, short string, run func(ctx context.Context, name string) error) *cobra.Command {
+	return &cobra.Command{Use: use, Short: short, Args: cobra.ExactArgs(1), RunE: func(cmd *cobra.Command, args []string) error {
+		return run(cmd.Context(), args[0])
+	}}
+}
+
+// commandWithProgramArgs is like managerCommand for a name that "--" and any arguments may follow.
+// The arguments are nil without "--".
+func commandWithProgramArgs(use, short string, run func(ctx context.Context, as, name string, args []string) error) *cobra.Command {
+	var programArgs []string
+	cmd := managerCommand(use, short, func(ctx context.Context, as string, args []string) error { return run(ctx, as, args[0], programArgs) })
+	runWithName := cmd.RunE
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if dash := cmd.ArgsLenAtDash(); dash >= 0 {
+			args, programArgs = args[:dash], append([]string{}, args[dash:]...)
+		}
+		return cobra.ExactArgs(1)(cmd, args)
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error { return runWithName(cmd, args[:1]) }
+	return cmd
+}
+
+// programFlags holds the flags of "service install" and "service update".
+type programFlags struct {
+	api.InstallProgramRequest
+	archive, port, memory, disk string
+	env, secretEnv              []string
+	envFile, secretEnvFile      string
+	canCross, skipsHealthCheck  bool
+}
+
+func (a *app) programCommand(verb, short string) (cmd *cobra.Command) {
+	var f programFlags
+	cmd = commandWithProgramArgs(verb+" NAME [-- ARGUMENT...]", short, func(ctx context.Context, as, name string, args []string) error {
+		f.Service, f.As, f.Args = name, as, args
+		if err := a.parseProgramFlags(cmd, &f); err != nil {
+			return err
+		}
+		return a.sendProgram(ctx, f, verb == "update")
+	})
+	cmd.Long = short + ". The arguments replace the image's command.\n" +
+		"Variables and arguments can contain ${REDHEN_URL}, ${REDHEN_ISSUER}, ${REDHEN_CLIENT_ID} and\n${REDHEN_CLIENT_SECRET}."
+	flags := cmd.Flags()
+	flags.StringVar(&f.Image, "image", "", "`REFERENCE` of an image in a registry, such as gitea/gitea:1.22")
+	flags.StringVar(&f.archive, "archive", "", "`FILE` with an image from docker save or podman save")
+	flags.StringVar(&f.RegistryLogin, "registry-login", "", "`NAME` with which to log in to the registry; the password is read from standard input and not stored")
+	flags.StringVar(&f.port, "port", "", "`PORT` on which the program serves HTTP (at first the image's)")
+	flags.StringArrayVar(&f.Volumes, "volume", nil, "`PATH` of a folder whose contents are saved; repeat the flag to name all (at first the image's)")
+	flags.StringVar(&f.memory, "memory", "", "memory limit as a `SIZE` (at first 256M)")
+	flags.StringVar(&f.disk, "disk", "", "`SIZE` of all volumes together (at first 1G)")
+	flags.StringArrayVar(&f.env, "env", nil, "`NAME=VALUE` of an environment variable; can be repeated")
+	flags.StringVar(&f.envFile, "env-file", "", "`FILE` with one NAME=VALUE per line")
+	flags.StringArrayVar(&f.secretEnv, "secret-env", nil, "`NAME` of a secret variable, whose value comes from this command's environment or else from standard input; can be repeated")
+	flags.StringVar(&f.secretEnvFile, "secret-env-file", "", "`FILE` with one secret NAME=VALUE per line")
+	flags.StringArrayVar(&f.UnsetEnv, "unset-env", nil, "`NAME` of a variable to remove; can be repeated")
+	flags.BoolVar(&f.canCross, "cross-architectures", false, "let the data move between arm64 and amd64, which is safe for SQLite and plain files")
+	flags.BoolVar(&f.skipsHealthCheck, "skip-health-check", false, "do not restart a program that stops answering")
+	cmd.MarkFlagsMutuallyExclusive("image", "archive")
+	if verb == "install" {
+		flags.StringVar(&f.Preset, "preset", "", "`NAME` of ready-made settings: gitea, gotosocial or vaultwarden")
+		flags.StringVar(&f.Audience, "audience", "", "who can use the service: managers, circle or public (by default public with a preset, and else managers)")
+		cmd.MarkFlagsOneRequired("image", "archive", "preset")
+	}
+	return cmd
+}
+
+// parseProgramFlags completes the request in f.
+func (a *app) parseProgramFlags(cmd *cobra.Command, f *programFlags) (err error) {
+	var memoryErr, diskErr, envErr, secretErr error
+	f.MemoryMiB, memoryErr = settingtext.ParseMiB(nil, f.memory)
+	f.DiskMiB, diskErr = settingtext.ParseMiB(nil, f.disk)
+	f.Env, envErr = readVariables(f.envFile)
+	f.SecretEnv, secretErr = readVariables(f.secretEnvFile)
+	if err := cmp.Or(memoryErr, diskErr, envErr, secretErr); err != nil {
+		return &usageError{err}
+	}
+	var ok bool
+	if f.Port, ok = userinput.IntegerInRange(f.port, 1, 65535); !ok && f.port != "" {
+		return &usageError{errors.New("--port must be a number from 1 to 65535")}
+	}
+	for _, variable := range f.env {
+		name, value, ok := strings.Cut(variable, "=")
+		if f.Env[name] = value; !ok {
+			return &usageError{fmt.Errorf("write --env as NAME=VALUE, not %q", variable)}
+		}
+	}
+	if f.Volumes != nil {
+		f.Volumes = append([]string{}, settingtext.SplitPaths(strings.Join(f.Volumes, "\n"))...)
+	}
+	if cmd.Flags().Changed("cross-architectures") {
+		f.CanCrossArchitectures = &f.canCross
+	}
+	if cmd.Flags().Changed("skip-health-check") {
+		f.SkipsHealthCheck = &f.skipsHealthCheck
+	}
+	return a.readProgramSecrets(f)
+}
+
+func (a *app) readProgramSecrets(f *programFlags) (err error) {
+	if f.RegistryLogin != "" {
+		f.RegistryPassword, err = a.readPassword("Password or token for the registry")
+	}
+	for _, name := range f.secretEnv {
+		if strings.Contains(name, "=") {
+			return &usageError{errors.New("give --secret-env only a name, because other users of this machine can see a command's arguments")}
+		}
+		if f.SecretEnv[name] = os.Getenv(name); f.SecretEnv[name] == "" && err == nil {
+			f.SecretEnv[name], err = a.readPassword("Value of " + name)
+		}
+	}
+	return err
+}
+
+// readVariables reads a file of variables. An empty name yields an empty map.
+func readVariables(file string) (map[string]string, error) {
+	if file == "" {
+		return map[string]string{}, nil
+	}
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	return settingtext.ParseVariables(strings.TrimPrefix(string(text), "\ufeff"))
+}
+
+func (a *app) sendProgram(ctx context.Context, f programFlags, isUpdate bool) (err error) {
+	reportedAt := time.Now()
+	report := func(p api.ProgramProgress) {
+		if !a.jsonOutput && time.Since(reportedAt) >= importProgressInterval {
+			reportedAt = time.Now()
+			fmt.Fprintf(a.stderr, "%d of %d MB of the image stored.\n", p.DoneBytes/1e6, p.TotalBytes/1e6)
+		}
+	}
+	var last api.ProgramProgress
+	switch {
+	case f.archive != "":
+		archive, openErr := os.Open(f.archive)
+		if openErr != nil {
+			return &usageError{openErr}
+		}
+		defer archive.Close()
+		if info, err := archive.Stat(); err == nil && info.IsDir() {
+			return &usageError{fmt.Errorf("%s is a folder, so pack it with tar first", f.archive)}
+		}
+		f.Image = filepath.Base(f.archive)
+		last, err = api.UploadProgram.Call(ctx, a.apiClient(), api.NewUploadProgramRequest(f.InstallProgramRequest, isUpdate, archive), report)
+	case isUpdate:
+		last, err = api.UpdateProgram.Call(ctx, a.apiClient(), api.UpdateProgramRequest{Service: f.Service, As: f.As, ProgramSettings: f.ProgramSettings}, report)
+	default:
+		last, err = api.InstallProgram.Call(ctx, a.apiClient(), f.InstallProgramRequest, report)
+	}
+	if err != nil {
+		return err
+	}
+	return a.printService(*last.Result, nil)
+}
+
+// writeProgram writes the rows that describe a hosted service.
+func writeProgram(row func(label, value string), name string, p *service.ProgramOverview) {
+	row("Status", p.Status)
+	for _, warning := range p.Warnings {
+		row("Warning", warning)
+	}
+	for _, b := range p.Boxes {
+		if b.NeedsConsent || b.State == "not-allowed" && b.Problem == "" {
+			b.Status += " Its keeper can run: redhen service allow " + name
+		} else if b.Detail != "" {
+			b.Status += " (" + b.Detail + ")"
+		}
+		row("Box "+b.Box, b.Status)
+	}
+	row("Image", p.Image+" ("+p.Digest+")")
+	row("Port", fmt.Sprint(p.Port))
+	row("Volumes", cmp.Or(strings.Join(p.Volumes, ", "), "none"))
+	row("Limits", settingtext.FormatMiB(p.MemoryMiB)+" of memory, "+settingtext.FormatMiB(p.DiskMiB)+" for the volumes")
+}
+
+func (a *app) stopService(isStopped bool, done string) func(context.Context, string, []string) error {
+	return func(ctx context.Context, as string, args []string) error {
+		r := api.UpdateProgramRequest{Service: args[0], As: as, ProgramSettings: service.ProgramSettings{IsStopped: &isStopped}}
+		return a.printSuccessIfOK(api.UpdateProgram.Run(ctx, a.apiClient(), r, func(api.ProgramProgress) {}), done, args[0])
+	}
+}
+
+func (a *app) printServiceLog(ctx context.Context, as string, args []string) error {
+	return printResponse(ctx, a, api.GetServiceLog, api.ServiceRequest{Service: args[0], As: as}, func(w io.Writer, logs []service.Output) {
+		if len(logs) == 0 {
+			fmt.Fprintln(a.stderr, "No box that is online has run the program since it started.")
+		}
+		for _, log := range logs {
+			fmt.Fprintf(w, "== %s (%s) ==\n%s\n", log.House, log.Box, strings.TrimSuffix(strings.ReplaceAll(log.Text, "\r\n", "\n"), "\n"))
+		}
+	})
+}
+
+// maxCommandInput limits the input of "service exec", so that it fits in a request.
+const maxCommandInput = 32 << 10
+
+func (a *app) serviceExecCommand() *cobra.Command {
+	var readsInput bool
+	cmd := commandWithProgramArgs("exec NAME -- COMMAND [ARGUMENT...]", "Run a command in the container of a hosted service", func(ctx context.Context, as, name string, args []string) (err error) {
+		r := api.ExecRequest{Service: name, As: as, Args: args}
+		if len(args) == 1 { // a whole line in quotes
+			r.Args, err = settingtext.Command(args[0])
+		}
+		if err == nil && readsInput {
+			r.Input, err = a.readCommandInput()
+		}
+		if err != nil || len(args) == 0 {
+			return &usageError{cmp.Or(err, errors.New("give the command after --"))}
+		}
+		out, err := api.ExecInService.Call(ctx, a.apiClient(), r)
+		if err != nil {
+			return err
+		}
+		if out.IsCut && !a.jsonOutput {
+			fmt.Fprintln(a.stderr, "The output is too long, so its beginning is missing.")
+		}
+		if err := a.printResult(out, func(w io.Writer) { io.WriteString(w, out.Text) }); err != nil || out.ExitCode == 0 {
+			return err
+		}
+		return &api.Error{Code: "command-failed", Message: fmt.Sprintf("The command ended with exit code %d.", out.ExitCode)}
+	})
+	cmd.Flags().BoolVar(&readsInput, "stdin", false, "pass up to 32 KiB of text from standard input to the command")
+	return cmd
+}
+
+func (a *app) readCommandInput() (string, error) {
+	if a.remote != nil { // the password for the box comes first
+		if _, _, err := a.remote.credentials(); err != nil {
+			return "", err
+		}
+	}
+	input, err := io.ReadAll(io.LimitReader(a.stdin, maxCommandInput+1))
+	if len(input) > maxCommandInput || !utf8.Valid(input) {
+		err = errors.New("the input must be text of at most 32 KiB")
+	}
+	return string(input), err
+}
+
+func (a *app) serviceHistoryCommand() *cobra.Command {
+	var r api.SnapshotListRequest
+	cmd := managerCommand("history NAME", "List the snapshots of a hosted service", func(ctx context.Context, as string, args []string) error {
+		r.Service, r.As = args[0], as
+		return printResponse(ctx, a, api.ListSnapshots, r, func(w io.Writer, list []service.Snapshot) {
+			table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+			defer table.Flush()
+			fmt.Fprintln(table, "ID\tTIME\tIMAGE\tNOTE")
+			for _, s := range list {
+				note := cmp.Or(map[bool]string{true: "set aside"}[s.IsSetAside], map[bool]string{true: "last before a change"}[s.IsLastOfSettings])
+				fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", s.ID, s.Time.Local().Format(time.DateTime), s.Image, note)
+			}
+		})
+	})
+	cmd.Flags().BoolVar(&r.WantsAll, "all", false, "list every snapshot instead of a selection")
+	return cmd
+}
+
+func (a *app) rollBackService(ctx context.Context, as string, args []string) error {
+	return printResponse(ctx, a, api.RollBackService, api.SnapshotRequest{Service: args[0], As: as, Snapshot: args[1]}, func(w io.Writer, s service.Snapshot) {
+		fmt.Fprintf(w, "%s goes back to snapshot %s of %s, with the image %s. Later snapshots are kept.\n", args[0], s.ID, s.Time.Local().Format(time.DateTime), s.Image)
+	})
+}
+
+func (a *app) serviceDownloadCommand() *cobra.Command {
+	var r api.SnapshotRequest
+	cmd := managerCommand("download NAME FILE", "Save the volumes of a hosted service as a new tar archive, or print it for the name -", func(ctx context.Context, as string, args []string) error {
+		r.Service, r.As = args[0], as
+		archive, err := api.DownloadServiceData.OpenBody(ctx, a.apiClient(), r)
+		if err != nil {
+			return err
+		}
+		defer archive.Close()
+		if args[1] == "-" {
+			_, err = io.Copy(a.stdout, archive)
+			return err
+		}
+		file, err := os.OpenFile(args[1], os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+		if err != nil {
+			return &usageError{err}
+		}
+		_, err = io.Copy(file, archive)
+		if err = cmp.Or(err, file.Sync(), file.Close()); err != nil {
+			return errors.Join(fmt.Errorf("download %s: %w", args[1], err), os.Remove(args[1]))
+		}
+		return a.printSuccess("Saved the data of %s in %s.", args[0], args[1])
+	})
+	cmd.Flags().StringVar(&r.Snapshot, "snapshot", "", "`ID` of a snapshot, or an age such as 2h (by default the newest)")
+	return cmd
+}
+
+func (a *app) serviceHostingCommand() *cobra.Command {
+	return &cobra.Command{Use: "hosting", Short: "List the hosted services, and what this box does for each", Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error {
+		return printResponse(cmd.Context(), a, api.ListHosting, api.None{}, func(w io.Writer, list []service.HostingOverview) {
+			if len(list) == 0 {
+				fmt.Fprintln(w, "There are no hosted services. Install one with redhen service install.")
+			}
+			for _, h := range list {
+				fmt.Fprintf(w, "%s: %s\n  %s, managed by %s, with %s of memory and %s for data\n", h.Name, h.Status, h.Image,
+					strings.Join(h.Managers, ", "), settingtext.FormatMiB(h.MemoryMiB), settingtext.FormatMiB(h.DiskMiB))
+			}
+		})
+	}}
+}
+
+func (a *app) allowHosting(ctx context.Context, name string) error {
+	err := api.AllowHosting.Run(ctx, a.apiClient(), api.AllowHostingRequest{Service: name})
+	return a.printSuccessIfOK(err, "%s may run on this box. It uses your internet address, and shares the kernel with everybody's files. Undo this with redhen service withdraw.", name)
+}
+
+func (a *app) withdrawHosting(ctx context.Context, name string) error {
+	err := api.WithdrawHosting.Run(ctx, a.apiClient(), api.WithdrawHostingRequest{Service: name})
+	return a.printSuccessIfOK(err, "%s may not run on this box. Its data stays in the circle.", name)
+}
