@@ -2,7 +2,9 @@ package appliance
 
 import (
 	"net/http"
+	"strings"
 
+	"redhen/appliance/docs"
 	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/frontend/s3"
 	"redhen/appliance/frontend/web/user/bucketsui"
@@ -17,18 +19,28 @@ func (a *Appliance) bucketsFeature() feature {
 	}
 }
 
-// routeS3 sends requests with an AWS signature to the S3 frontend. It must come before any handler
-// that redirects or cleans paths, because the signature covers the host name and the exact path.
-// Requests for the host name of a site go to next, since a service may itself speak S3.
-func (a *Appliance) routeS3(next http.Handler) http.Handler {
+// routeS3 sends requests for buckets to the S3 frontend. It must come before any handler that
+// redirects or cleans paths, because a signature covers the host name and the exact path. mux has
+// the box's own routes.
+func (a *Appliance) routeS3(mux *http.ServeMux, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if s3.IsRequest(r) {
-			if _, isSite := a.gateway.SiteHosts.SiteNameForHost(ingress.RequestHost(r)); !isSite || a.webServer.IsOwnHost(r.Host) {
-				a.s3Handler.ServeHTTP(w, r)
-				return
-			}
+		if a.isS3Request(mux, r) {
+			a.s3Handler.ServeHTTP(w, r)
+		} else {
+			next.ServeHTTP(w, r)
 		}
-		next.ServeHTTP(w, r)
+	})
+}
+
+// isS3Request leaves the host name of a site to the site, since a service may itself speak S3. No
+// bucket's name takes an unsigned request away from another frontend.
+func (a *Appliance) isS3Request(mux *http.ServeMux, r *http.Request) bool {
+	if site, isSite := a.gateway.SiteHosts.SiteNameForHost(ingress.RequestHost(r)); isSite && !a.webServer.IsOwnHost(r.Host) {
+		return s3.IsRequest(r) && a.s3Handler.IsSignedByRun(r, site)
+	}
+	return s3.IsRequest(r) || a.s3Handler.AcceptsUnsigned(r, func() bool {
+		_, pattern := mux.Handler(r)
+		return pattern != "/" || a.isAppRequest(r) || strings.HasPrefix(r.URL.Path+"/", docs.URLPrefix) || a.webServer.HasPage(r)
 	})
 }
 

@@ -106,7 +106,7 @@ func (a *Appliance) openFrontends() (err error) {
 	a.openSharedServices()
 	a.openActivityFeed()
 	a.nextcloudHandler = a.newNextcloudHandler()
-	a.s3Handler = s3.NewHandler(s3.Config{Node: a.raftNode, Buckets: a.Buckets(), IsOwnHost: a.isOwnHost, ThrottleVisitor: a.gateway.VisitorBandwidthShaper.Throttle, Logger: a.log})
+	a.s3Handler = s3.NewHandler(s3.Config{Node: a.raftNode, Box: a.boxIdentity.ID, Buckets: a.Buckets(), IsOwnHost: a.isOwnHost, ThrottleVisitor: a.gateway.VisitorBandwidthShaper.Throttle, Logger: a.log})
 	a.serviceHost = a.newServiceHost()
 	a.programHost = a.newProgramHost()
 	a.programManager = a.newProgramManager()
@@ -174,7 +174,7 @@ func (a *Appliance) newNetworkHandler(ctx context.Context) http.Handler {
 	mux.Handle("/", a.withAPI(a.webServer))
 	handler := a.withSiteIsolation(a.nextcloudHandler.Middleware(integrity.Handler(oidc.WithPreflight(routeDAVDiscovery(davHandler, docs.WithManual(mux))))))
 	handler = a.frontendServices.devices.Middleware(handler)
-	return a.gateNetworkHandler(a.delayUntilLogApplied(ctx, a.routeS3(a.gateway.RouteByHost(handler, http.HandlerFunc(a.webServer.ServeComingSoon), a.isAppRequest))))
+	return a.gateNetworkHandler(a.delayUntilLogApplied(ctx, a.routeS3(mux, a.gateway.RouteByHost(handler, http.HandlerFunc(a.webServer.ServeComingSoon), a.isAppRequest))))
 }
 
 // isAppRequest reports whether a request is for an interface that programs use, as opposed to a page.

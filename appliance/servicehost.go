@@ -44,7 +44,7 @@ func (a *Appliance) servicesFeature() feature {
 func (a *Appliance) newServiceHost() *servicehost.Host {
 	return servicehost.New(servicehost.Config{
 		BoxKey: a.boxIdentity.Key, Network: a.p2pHost, Registry: a.Services(), Sites: a.Sites().WithServices(), Logger: a.log,
-		S3ForRun: a.s3Handler.ForRun, Serve: a.serveListener, PublicOrigin: a.serviceOrigin, Issuer: a.oidcIssuer,
+		S3ForRun: a.s3Handler.ForRun, PublishRun: a.Buckets().PublishRun, Serve: a.serveListener, PublicOrigin: a.serviceOrigin, Issuer: a.oidcIssuer,
 		Bucket:   a.leaseBucket,
 		Throttle: a.gateway.ThrottleVisitor,
 		UsesHeartbeats: func() bool {

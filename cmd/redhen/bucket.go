@@ -26,7 +26,7 @@ type bucketCommands struct {
 func (a *app) bucketCommand() *cobra.Command {
 	b := &bucketCommands{app: a}
 	cmd := &cobra.Command{Use: "bucket", Short: "Manage S3 buckets and their access keys"}
-	cmd.AddCommand(b.create(), b.list(), b.key(), b.keys(), b.revoke(), b.member(), b.protect(), b.rollback(), b.purgeHistory(), b.remove(), b.restore())
+	cmd.AddCommand(b.create(), b.list(), b.key(), b.keys(), b.revoke(), b.member(), b.protect(), b.public(), b.cors(), b.rollback(), b.purgeHistory(), b.remove(), b.restore())
 	for _, sub := range cmd.Commands() {
 		sub.Flags().StringVar(&b.login, "as", "", "login name of the user to act as")
 	}
@@ -81,13 +81,18 @@ func (b *bucketCommands) list() *cobra.Command {
 func printBuckets(w io.Writer, list []api.Bucket) {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	defer table.Flush()
-	fmt.Fprintln(table, "NAME\tSTATE\tOWNER\tMEMBERS")
+	fmt.Fprintln(table, "NAME\tSTATE\tOWNER\tMEMBERS\tPUBLIC\tCORS")
 	for _, b := range list {
 		var members []string
 		for _, login := range slices.Sorted(maps.Keys(b.Members)) {
 			members = append(members, login+" ("+b.Members[login]+")")
 		}
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", b.Name, bucketState(b), cmp.Or(b.OwnerLogin, "-"), cmp.Or(strings.Join(members, ", "), "-"))
+		var public []string
+		for _, prefix := range b.PublicPrefixes {
+			public = append(public, prefix+"*")
+		}
+		join := func(list []string) string { return cmp.Or(strings.Join(list, ", "), "-") }
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", b.Name, bucketState(b), cmp.Or(b.OwnerLogin, "-"), join(members), join(public), join(b.CORSOrigins))
 	}
 }
 
@@ -168,11 +173,37 @@ func (b *bucketCommands) protect() *cobra.Command {
 	}
 }
 
+func (b *bucketCommands) public() *cobra.Command {
+	return &cobra.Command{
+		Use: "public NAME on|off [PREFIX...]", Short: "Let anyone read a bucket's objects, or those with the given prefixes", Args: cobra.MinimumNArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			in := api.BucketPublicRequest{BucketRequest: b.named(args[0]), Prefixes: args[2:]}
+			if args[1] != "on" && (args[1] != "off" || len(args) > 2) {
+				return &usageError{errors.New("specify on with any prefixes, or off")}
+			} else if args[1] == "on" && len(args) == 2 {
+				in.Prefixes = []string{""}
+			}
+			return b.printSuccessIfOK(api.SetBucketPublic.Run(cmd.Context(), b.apiClient(), in), "Public access to %s is %s.", args[0], args[1])
+		},
+	}
+}
+
+func (b *bucketCommands) cors() *cobra.Command {
+	return &cobra.Command{
+		Use: "cors NAME ORIGIN...|off", Short: "Replace a bucket's CORS rules with one that allows the given websites", Args: cobra.MinimumNArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			in := api.BucketCORSRequest{BucketRequest: b.named(args[0]), Origins: slices.DeleteFunc(args[1:], func(s string) bool { return s == "off" })}
+			return b.printSuccessIfOK(api.SetBucketCORS.Run(cmd.Context(), b.apiClient(), in), "Saved the CORS rules of %s.", args[0])
+		},
+	}
+}
+
 func (b *bucketCommands) rollback() *cobra.Command {
 	return &cobra.Command{
 		Use: "rollback NAME TIME", Short: "Return a protected bucket to its state at an earlier time", Args: cobra.ExactArgs(2),
 		Long: "Return a protected bucket to its state at a time in the last 30 days. TIME is a local time such\n" +
-			"as \"2026-03-01 18:30\", an age such as 2h, or RFC 3339. Another rollback can undo this one.",
+			"as \"2026-03-01 18:30\", an age such as 2h, or RFC 3339. Another rollback can undo this one.\n" +
+			"For a stopped service, it undoes everything since the first change by a user's key after TIME.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			to, err := rewind.ParseTime(args[1], time.Now())
 			if err != nil {

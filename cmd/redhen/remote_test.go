@@ -31,7 +31,7 @@ var remoteCommandLines = []string{
 	"domain ct-search off", "domain remove", "domain home-only on", "domain visitors on",
 	"import .", "export anna out", "rewind anna", "site",
 	"bucket create b", "bucket list", "bucket key b", "bucket keys", "bucket revoke k", "bucket member b mia read",
-	"bucket protect b on", "bucket rollback b 2h", "bucket purge-history b", "bucket remove b", "bucket restore b",
+	"bucket public b on", "bucket cors b off", "bucket protect b on", "bucket rollback b 2h", "bucket purge-history b", "bucket remove b", "bucket restore b",
 	"service list", "service create s", "service set s --audience circle", "service token s", "service move s",
 	"service install s --image i", "service update s", "service stop s", "service start s", "service log s", "service exec s -- ls",
 	"service history s", "service rollback s 1", "service download s f", "service hosting", "service allow s", "service withdraw s",

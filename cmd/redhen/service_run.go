@@ -33,7 +33,7 @@ func (a *app) serviceRunCommand() *cobra.Command {
 		Long: "Run the program of a service on this machine, or stand by while another machine runs it.\n" +
 			"Each run starts in an empty directory, so the program must restore its data from the bucket.\n" +
 			"Its environment has AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION,\n" +
-			"REDHEN_BUCKET, REDHEN_URL, REDHEN_ISSUER and REDHEN_PORT.",
+			"REDHEN_BUCKET, REDHEN_PUBLIC_S3_URL, REDHEN_URL, REDHEN_ISSUER and REDHEN_PORT.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := requireFlags(cmd, "token-file"); err != nil {
 				return err

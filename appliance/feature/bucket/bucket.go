@@ -36,6 +36,7 @@ var (
 	ErrInvalidLabel   = i18n.Refusal("invalid-label", "bucket.error.invalid-label", "n", sharedspace.MaxTitleLength)
 	ErrInvalidRole    = i18n.Refusal("invalid-role", "bucket.error.invalid-role")
 	ErrNotProtected   = i18n.Refusal("not-protected", "bucket.error.not-protected")
+	ErrServiceRunning = i18n.Refusal("service-running", "bucket.error.service-running")
 	ErrTooManyKeys    = fmt.Errorf("%w: %w", space.ErrLimitExceeded, i18n.Refusal("too-many-keys", "bucket.error.too-many-keys", "n", circlestate.MaxAppPasswords))
 	ErrTooManyBuckets = fmt.Errorf("%w: %w", space.ErrLimitExceeded, i18n.Refusal("too-many-buckets", "bucket.error.too-many-buckets", "n", MaxBucketsPerUser))
 	ErrProtected      = fmt.Errorf("%w: the bucket is protected", ErrAccessDenied)
@@ -44,7 +45,7 @@ var (
 // Buckets manages the buckets of a circle. A member with [circlestate.PermissionView] may read
 // objects, one with PermissionAdd may also write and delete them, and one with PermissionManage may
 // also change the bucket itself. Access keys reach the buckets of services too, but the methods
-// that change a bucket do not.
+// that change a bucket's members or protection, or delete it, do not.
 type Buckets struct {
 	sharedspace.Spaces
 	node *raftnode.Node
@@ -66,17 +67,26 @@ type Bucket struct {
 	// DeletedAt is zero unless the bucket is soft-deleted.
 	CreatedAt, DeletedAt   time.Time
 	IsProtected, IsService bool
+	FormerName             string // the name that a merge found taken, if any
+	CORS                   []circlestate.CORSRule
+	PublicPrefixes         []string // the empty prefix stands for all objects
 }
 
 func fromRecord(sp circlestate.Space) Bucket {
 	b := Bucket{
 		ID: sp.ID, Name: sp.Name, OwnerID: sp.OwnerID, Members: sp.Members, CreatedAt: time.UnixMilli(sp.CreatedAt),
 		IsProtected: sp.IsProtectedBucket(), IsService: sp.IsService(),
+		FormerName: sp.FormerName, CORS: sp.Bucket.CORS, PublicPrefixes: sp.Bucket.PublicPrefixes,
 	}
 	if sp.DeletedAt != 0 {
 		b.DeletedAt = time.UnixMilli(sp.DeletedAt)
 	}
 	return b
+}
+
+// IsPublic reports whether anyone may read the objects whose keys begin with key.
+func (b Bucket) IsPublic(key string) bool {
+	return circlestate.Bucket{PublicPrefixes: b.PublicPrefixes}.IsPublic(key)
 }
 
 // PermissionOf returns a user's permission in the bucket. Only the managers of a service have
@@ -202,7 +212,7 @@ func checkNewBucket(v circlestate.View, user ident.AccountID, name string) error
 	switch {
 	case v.FormatLevel() < circlestate.BucketMinFormatLevel:
 		return space.ErrBoxOutdated
-	case isLogin || isSpace || account.CheckLoginName(name) != nil:
+	case isLogin || isSpace || errors.Is(account.CheckLoginName(name), account.ErrReservedLoginName):
 		return space.ErrNameCollision
 	case len(owned) >= MaxBucketsPerUser:
 		return ErrTooManyBuckets

@@ -59,9 +59,10 @@ type RollbackResult struct {
 
 // Rollback returns the objects of a protected bucket to their state at the given time. The objects
 // that it replaces or removes enter the history. If it fails part of the way, it can be repeated.
+// The bucket of a stopped service returns to its state before the next change by a user's key.
 func (b Buckets) Rollback(ctx context.Context, user ident.AccountID, name string, to time.Time) (r RollbackResult, err error) {
 	found, err := b.Lookup(ctx, user, name, circlestate.PermissionManage)
-	if err != nil || !found.IsProtected {
+	if err != nil || !found.IsProtected && !found.IsService {
 		return r, cmp.Or(err, ErrNotProtected)
 	}
 	now := b.node.AgreedTime()
@@ -70,6 +71,9 @@ func (b Buckets) Rollback(ctx context.Context, user ident.AccountID, name string
 	}
 	r.UndoTime = time.UnixMilli(now.UnixMilli() - 1) // the rollback's first write may have the current millisecond
 	r.ChangedCount, err = b.node.Space(found.ID).RestoreObjects(ctx, user, to)
+	if _, isLeased := errors.AsType[*raftnode.ConditionError](err); isLeased {
+		return r, ErrServiceRunning
+	}
 	return r, spaceprovider.TranslateNodeError(err)
 }
 

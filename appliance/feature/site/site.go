@@ -117,6 +117,21 @@ func (s Site) IsVisibleTo(user ident.AccountID) bool {
 	return s.Audience == circlestate.AudiencePublic || user != "" && s.Audience >= circlestate.AudienceCircle || s.spaceRecord.PermissionOf(user) > circlestate.PermissionNone
 }
 
+// PublicBuckets describes the buckets that have public objects or are hidden on this box as public
+// sites, so that a keeper can hide them like sites. It leaves out those of services.
+func (s Sites) PublicBuckets() (list []Site, err error) {
+	err = s.CircleState.ViewCircleState(func(v circlestate.View) error {
+		for _, sp := range slices.DeleteFunc(v.Spaces(), func(sp circlestate.Space) bool { return sp.Bucket == nil || sp.IsService() }) {
+			sp.Site = &circlestate.Site{SiteAudience: circlestate.AudiencePublic}
+			if site := s.siteFromRecord(v, sp); site.IsDisabledOnThisBox || len(sp.Bucket.PublicPrefixes) > 0 {
+				list = append(list, site)
+			}
+		}
+		return nil
+	})
+	return list, err
+}
+
 // List returns all sites of the circle sorted by title, including soft-deleted ones.
 func (s Sites) List() (list []Site, err error) {
 	err = s.CircleState.ViewCircleState(func(v circlestate.View) error {

@@ -22,7 +22,11 @@ var (
 	// ProtectBucket turns the protection of a bucket on or off. A browser session needs its password
 	// to turn it off.
 	ProtectBucket = Op[ProtectBucketRequest, None]{Route: "PUT /v1/buckets/{bucket}/protection", Access: User}
-	// RollBackBucket returns a protected bucket to an earlier state.
+	// SetBucketPublic chooses which objects of a bucket anyone may read.
+	SetBucketPublic = Op[BucketPublicRequest, None]{Route: "PUT /v1/buckets/{bucket}/public", Access: User}
+	// SetBucketCORS replaces the CORS rules of a bucket.
+	SetBucketCORS = Op[BucketCORSRequest, None]{Route: "PUT /v1/buckets/{bucket}/cors", Access: User}
+	// RollBackBucket returns a protected bucket, or that of a stopped service, to an earlier state.
 	RollBackBucket = Op[RollbackRequest, RollbackResult]{Route: "POST /v1/buckets/{bucket}/rollback", Access: User}
 	// ListAccessKeys lists the user's access keys without their secrets.
 	ListAccessKeys = Op[UserRequest, []AccessKey]{Route: "GET /v1/access-keys", Access: User}
@@ -42,6 +46,21 @@ type Bucket struct {
 	IsService   bool              `json:"service,omitempty"` // the bucket belongs to a service
 	IsDeleted   bool              `json:"deleted,omitempty"` // the bucket is deleted but can still be restored
 	CreatedAt   time.Time         `json:"created"`
+	// PublicPrefixes lets anyone read the objects whose keys begin with one of them, which may be empty.
+	PublicPrefixes []string `json:"public_prefixes,omitempty"`
+	CORSOrigins    []string `json:"cors_origins,omitempty"` // the origins that a CORS rule names
+}
+
+// BucketPublicRequest chooses which objects of a bucket anyone may read.
+type BucketPublicRequest struct {
+	BucketRequest
+	Prefixes []string `json:"prefixes"` // none makes the bucket private; "" stands for all objects
+}
+
+// BucketCORSRequest replaces the CORS rules of a bucket with one that allows all requests.
+type BucketCORSRequest struct {
+	BucketRequest
+	Origins []string `json:"origins"` // none removes all rules
 }
 
 // BucketRequest names a bucket. If no user is named, the owner of the bucket acts.

@@ -27,7 +27,7 @@ func hostBuckets(hostport string, isOwnHost func(string) bool) (names []string, 
 		return nil, false
 	}
 	var own, foreign []string
-	for i := min(len(host)-1, maxBucketNameLen); i > 0; i-- {
+	for i := min(len(host)-1, circlestate.MaxBucketNameLen); i > 0; i-- {
 		switch name, endpoint := host[:i], host[i+1:]; {
 		case host[i] != '.' || circlestate.CheckBucketName(name) != nil:
 		case isOwnHost(endpoint):

@@ -67,6 +67,16 @@ func parseChecksumRequest(h http.Header) (c checksumRequest, err error) {
 	return c, nil
 }
 
+// dropEmptyChecksum removes the checksum of an empty body from the query of a presigned URL. The AWS
+// SDK for JavaScript puts it there by default, because it signs the URL without knowing the body.
+func dropEmptyChecksum(query http.Header) {
+	c, err := parseChecksumRequest(query)
+	if err == nil && c.want != "" && c.want == base64.StdEncoding.EncodeToString(c.algorithm.New().Sum(nil)) {
+		query.Del(c.algorithm.Header())
+		query.Del("X-Amz-Sdk-Checksum-Algorithm")
+	}
+}
+
 // requireAlgorithm applies the algorithm of a multipart upload, if the upload has one.
 func (c *checksumRequest) requireAlgorithm(a checksum.Algorithm) error {
 	if c.algorithm = cmp.Or(c.algorithm, a); a != "" && c.algorithm != a {
@@ -96,6 +106,11 @@ func (q *request) openBody(c checksumRequest) (*verifiedBody, error) {
 	if err != nil {
 		return nil, err
 	}
+	return q.verifyPayload(payload, c)
+}
+
+// verifyPayload returns a body that is checked against the digests in the request's headers.
+func (q *request) verifyPayload(payload sigv4.Payload, c checksumRequest) (_ *verifiedBody, err error) {
 	others := q.header.Clone()
 	others.Del("Content-Md5")   // verifiedBody checks it, with S3's own error codes
 	if payload.Trailer != nil { // likewise for the length of an aws-chunked body
@@ -188,6 +203,12 @@ func (q *request) readXML(c checksumRequest, document any) error {
 	text, err := budget.ReserveAndReadBody(q.ctx, body, body.payload.Size, maxXMLBytes)
 	if err != nil {
 		return err
+	}
+	if q.isXMLEscaped = bytes.ContainsAny(text, nonXMLRunes) || bytes.Contains(text, []byte("&#")); q.isXMLEscaped {
+		if err := budget.Reserve(q.ctx, 12*int64(len(text))); err != nil { // an escape has four bytes, and is copied
+			return err
+		}
+		text = escapeNonXML(text)
 	}
 	if bytes.Count(text, []byte("<"))+bytes.Count(text, []byte("=")) > maxXMLTokens || xml.Unmarshal(text, document) != nil {
 		return errMalformedXML

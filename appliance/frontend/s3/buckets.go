@@ -11,10 +11,7 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-const (
-	maxBucketsPerPage = 10_000
-	maxBucketNameLen  = 32
-)
+const maxBucketsPerPage = 10_000
 
 func (q *request) listBuckets() error {
 	limit, err := q.countParam("max-buckets", maxBucketsPerPage, maxBucketsPerPage)
@@ -45,12 +42,18 @@ func (q *request) listBuckets() error {
 }
 
 // createBucket succeeds for a bucket that the user already has, as S3 does in us-east-1. It ignores
-// the location in the body.
+// the location in the body. The ACL public-read makes a new bucket public, but not an existing one.
 func (q *request) createBucket() error {
 	if err := q.checkCreatesBucket(); err != nil {
 		return err
 	}
-	if _, err := q.cfg.Buckets.CreateWithKey(q.ctx, q.accessKey, q.bucketName); err != nil && !errors.Is(err, bucket.ErrAlreadyOwned) {
+	b, err := q.cfg.Buckets.CreateWithKey(q.ctx, q.accessKey, q.bucketName)
+	if q.store.bucket = b; errors.Is(err, bucket.ErrAlreadyOwned) {
+		err = q.checkACL()
+	} else if err == nil && q.checkACL() != nil {
+		err = q.cfg.Buckets.SetPublic(q.ctx, q.accessKey.Account, b.Name, []string{""})
+	}
+	if err != nil {
 		return err
 	}
 	q.w.Header().Set("Location", "/"+q.bucketName)

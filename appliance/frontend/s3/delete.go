@@ -101,13 +101,19 @@ func (q *request) deleteObjects() error {
 	if len(list.Objects) == 0 || len(list.Objects) > catalog.MaxObjectDeletes {
 		return s3error.MalformedXML.Withf("One request deletes between 1 and %d objects.", catalog.MaxObjectDeletes)
 	}
+	for i, d := range list.Objects {
+		if q.isXMLEscaped {
+			d.Key = fromEscapes.Replace(d.Key)
+		}
+		list.Objects[i].Key = q.store.realKey(q.ctx, d.Key)
+	}
 	errs, err := q.deleteAll(list.Objects)
 	if err != nil {
 		return err
 	}
 	var result struct{ Deleted, Error []deleteOutcome }
 	for i, d := range list.Objects {
-		if errs[i] != nil {
+		if d.Key = toStandIns.Replace(d.Key); errs[i] != nil {
 			result.Error = append(result.Error, deleteOutcome{d.Key, d.VersionID, q.translateError(errs[i])})
 		} else if !list.Quiet {
 			result.Deleted = append(result.Deleted, deleteOutcome{d.Key, d.VersionID, nil})

@@ -149,6 +149,9 @@ func (q *request) setObjectHeaders(o catalog.Object) {
 			h[name] = []string{string(value)} // not canonicalized, because boto3 exposes the case
 		}
 	}
+	if q.store.isAnonymous || q.query.Has("X-Amz-Algorithm") {
+		q.setBrowserHeaders(h)
+	}
 }
 
 func (q *request) sendSelectionHeaders(o catalog.Object, s selection) {

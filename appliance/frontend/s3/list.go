@@ -37,7 +37,7 @@ func (k listedKey) String() string {
 	if k.isURLEncoded {
 		return sigv4.EscapePath(k.key)
 	}
-	return k.key
+	return toStandIns.Replace(k.key)
 }
 
 // MarshalText implements encoding.TextMarshaler.
@@ -56,6 +56,12 @@ func (q *request) list(kind, after, limitParam string) (l listing, err error) {
 	prefix, delimiter := q.query.Get("prefix"), q.query.Get("delimiter")
 	if l.EncodingType = q.query.Get("encoding-type"); l.EncodingType != "" && l.EncodingType != "url" {
 		return l, s3error.InvalidArgument.Withf("encoding-type must be url.")
+	}
+	if l.EncodingType == "" {
+		prefix = fromStandIns.Replace(prefix)
+	}
+	if key, ok := strings.CutPrefix(after, catalog.ObjectPrefix); ok {
+		after = objectName(q.store.realKey(q.ctx, key))
 	}
 	l.limit, err = q.countParam(limitParam, catalog.MaxObjectPage, catalog.MaxObjectPage)
 	markerKey, _, _ := strings.Cut(after[len(kind):], "\x00")

@@ -3,7 +3,9 @@
 package s3
 
 import (
+	"encoding/base64"
 	"encoding/xml"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -81,6 +83,43 @@ func TestSendWhenDone_SendsSpacesAndThenTheError(t *testing.T) {
 		})))
 		if w.Code != http.StatusOK || !w.Flushed || !strings.HasPrefix(w.Body.String(), xml.Header+"  <Error><Code>NoSuchUpload<") {
 			t.Errorf("got %d %s", w.Code, w.Body)
+		}
+	})
+}
+
+func FuzzReadForm(f *testing.F) {
+	const field = "--b\r\nContent-Disposition: form-data; name="
+	f.Add(field + "Key\r\n\r\n${filename}\r\n" + field + "file; filename=a\r\n\r\negg\r\n--b--")
+	f.Add(strings.Repeat(field+"a\r\n\r\n\r\n", 2000) + field + "file\r\n\r\n")
+	f.Add("--b\r\n" + strings.Repeat("A: b\r\n", 20_000))
+	f.Fuzz(func(t *testing.T, body string) {
+		r := strings.NewReader(body)
+		_, file, err := readForm("multipart/form-data; boundary=b", r)
+		if n := len(body) - r.Len(); n > maxFormBytes {
+			t.Errorf("read %d bytes before the file", n)
+		}
+		if err == nil {
+			io.Copy(io.Discard, file) // must not panic
+		}
+	})
+}
+
+func FuzzParsePolicy(f *testing.F) {
+	f.Add(`{"expiration": "2100-01-01T00:00:00Z", "conditions": [{"key": "a"}, ["starts-with", "$Key", ""], ["content-length-range", 0, "9"]]}`)
+	f.Add(`{"expiration": "2100-01-01T00:00:00.000Z", "conditions": [["content-length-range", -1, 1e99], [], null]}`)
+	f.Fuzz(func(t *testing.T, text string) {
+		p, err := parsePolicy(base64.StdEncoding.EncodeToString([]byte(text)))
+		if err == nil && (p.minSize < 0 || p.maxSize < 0 || p.check(map[string]string{"UNNAMED": ""}, time.Time{}) == nil) {
+			t.Errorf("%+v allows too much", p)
+		}
+	})
+}
+
+func FuzzEscapeNonXML(f *testing.F) {
+	f.Add("a\x01&#x1;&#31;&#xFFFFFFFF;&#0;&amp;#1;")
+	f.Fuzz(func(t *testing.T, text string) {
+		if got := escapeNonXML([]byte(text)); strings.ContainsAny(string(got), nonXMLRunes) || len(got) > 4*len(text) {
+			t.Errorf("got %q", got)
 		}
 	})
 }

@@ -86,7 +86,7 @@ func (q *request) openCopySource() (copySource, error) {
 	if err != nil {
 		return copySource{}, err
 	}
-	o, err := from.get(q.ctx, objectName(key))
+	o, err := from.get(q.ctx, objectName(from.realKey(q.ctx, key)))
 	if err != nil {
 		return copySource{}, err
 	}

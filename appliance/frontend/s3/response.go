@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/bucket"
+	"redhen/appliance/feature/sharedspace"
 	"redhen/appliance/files/budget"
 	"redhen/appliance/files/integrity"
 	"redhen/appliance/files/space"
@@ -117,7 +118,8 @@ var errorTranslations = []struct {
 	{[]error{bucket.ErrNoSuchBucket, raftnode.ErrSpaceNotFound}, s3error.NoSuchBucket, "The bucket does not exist."},
 	{[]error{bucket.ErrProtected}, s3error.AccessDenied, "An access key cannot delete a protected bucket."},
 	{[]error{bucket.ErrAccessDenied}, s3error.AccessDenied, "The access key does not permit this request."},
-	{[]error{bucket.ErrInvalidName}, s3error.InvalidBucketName, "A bucket name has 3 to 32 lower-case letters, digits, dots and hyphens."},
+	{[]error{bucket.ErrInvalidName}, s3error.InvalidBucketName, "A bucket name has 3 to 63 lower-case letters, digits, dots and hyphens."},
+	{[]error{bucket.ErrTooMuchCORS}, s3error.InvalidRequest, "A bucket has at most 100 CORS rules of 8 KiB together, without control characters."},
 	{[]error{bucket.ErrNameTaken}, s3error.BucketAlreadyExists, "A person, site or bucket of the circle already has this name."},
 	{[]error{space.ErrLimitExceeded}, s3error.TooManyBuckets, "No more buckets can be created."},
 	{[]error{integrity.ErrMismatch}, s3error.BadDigest, "The body does not match a checksum or length in the request."},
@@ -125,12 +127,12 @@ var errorTranslations = []struct {
 	{[]error{chunk.ErrDiskFull, space.ErrFull}, s3error.QuotaExceeded, "The disks are full, or the bucket's owner has reached their storage limit."},
 	{[]error{budget.ErrExhausted}, s3error.SlowDown, "The box is busy. Send fewer requests at a time."},
 	{[]error{budget.ErrBodyTooLarge}, s3error.MaxMessageLengthExceeded, "The XML body is too large."},
-	{[]error{raftnode.ErrOutdatedBox, space.ErrBoxOutdated}, s3error.NotImplemented, "Buckets are available once every box of the circle has been updated."},
+	{[]error{raftnode.ErrOutdatedBox, space.ErrBoxOutdated}, s3error.NotImplemented, "This is available once every box of the circle has been updated."},
 	{[]error{bucket.ErrBeingDeleted}, s3error.ServiceUnavailable, "Another request is deleting the bucket."},
 	{[]error{raftnode.ErrSpaceLost}, s3error.ServiceUnavailable, "No house has a copy of the bucket."},
 	{[]error{raftnode.ErrShuttingDown, context.Canceled}, s3error.ServiceUnavailable, "The request was interrupted."},
 	{
-		[]error{raftnode.ErrPartitioned, raftnode.ErrCommitTimeout, raftnode.ErrNoCircle, space.ErrTooFewHousesOnline, space.ErrUnreachable, context.DeadlineExceeded},
+		[]error{raftnode.ErrPartitioned, raftnode.ErrCommitTimeout, raftnode.ErrNoCircle, sharedspace.ErrPartitioned, space.ErrTooFewHousesOnline, space.ErrUnreachable, context.DeadlineExceeded},
 		s3error.ServiceUnavailable, "This box cannot reach enough other houses. Try again later or at another house.",
 	},
 }

@@ -2,6 +2,7 @@ package s3
 
 import (
 	"cmp"
+	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -33,6 +34,9 @@ var (
 	}
 	bucketRoutes = []route{
 		{"GET", "location", "", inBucket((*request).getBucketLocation)},
+		{"GET", "cors", "", inBucket((*request).getBucketCORS)},
+		{"PUT", "cors", "", inBucket((*request).putBucketCORS)},
+		{"DELETE", "cors", "", inBucket((*request).deleteBucketCORS)},
 		{"GET", "versioning", "", inBucket((*request).getBucketVersioning)},
 		{"GET", "uploads", listParams + "max-uploads key-marker upload-id-marker", inBucket((*request).listMultipartUploads)},
 		{"GET", "versions", listParams + "max-keys key-marker version-id-marker", inBucket((*request).listObjectVersions)},
@@ -61,22 +65,31 @@ var (
 // inBucket wraps an operation so that it runs only if the access key may use the request's bucket.
 func inBucket(handle func(*request) error) func(*request) error {
 	return func(q *request) (err error) {
-		isWrite := q.r.Method != http.MethodGet && q.r.Method != http.MethodHead
-		if q.store, err = q.openStore(q.bucketName, isWrite); err != nil {
+		if q.store, err = q.openStore(q.bucketName, !isRead(q.r)); err != nil {
+			return err
+		}
+		if isRead(q.r) || q.r.Method == http.MethodDelete {
+			q.key = q.store.realKey(q.ctx, q.key)
+		} else if err := q.checkACL(); err != nil {
 			return err
 		}
 		return handle(q)
 	}
 }
 
+func isRead(r *http.Request) bool { return r.Method == http.MethodGet || r.Method == http.MethodHead }
+
 // dispatch validates an authenticated request and runs its operation.
 func (q *request) dispatch() error {
 	q.query, q.header = q.signature.Query, q.r.Header.Clone()
+	fromQuery := http.Header{}
 	for name, values := range q.query {
 		if strings.HasPrefix(strings.ToLower(name), "x-amz-") { // presigning moves headers to the query
-			q.header[http.CanonicalHeaderKey(name)] = values
+			fromQuery[http.CanonicalHeaderKey(name)] = values
 		}
 	}
+	dropEmptyChecksum(fromQuery)
+	maps.Copy(q.header, fromQuery)
 	if err := q.resolveAddress(); err != nil {
 		return err
 	}
@@ -131,7 +144,7 @@ func checkHeaders(header http.Header) error {
 func isSupportedHeader(name, value string) bool {
 	switch name {
 	case "X-Amz-Acl":
-		return value == "private" || value == "bucket-owner-full-control" || value == "bucket-owner-read"
+		return value == "private" || value == publicReadACL || value == "bucket-owner-full-control" || value == "bucket-owner-read"
 	case "X-Amz-Bucket-Object-Lock-Enabled":
 		return strings.EqualFold(value, "false")
 	case "X-Amz-Tagging":

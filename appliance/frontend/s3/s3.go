@@ -8,6 +8,7 @@ package s3
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"log/slog"
 	"net/http"
 	"net/netip"
@@ -17,6 +18,7 @@ import (
 	"redhen/appliance/feature/bucket"
 	"redhen/appliance/frontend/s3/s3error"
 	"redhen/appliance/frontend/s3/sigv4"
+	"redhen/provision/ident"
 	"redhen/provision/p2p/lan"
 	"redhen/provision/p2p/netaddr"
 	"redhen/raftnode"
@@ -27,6 +29,7 @@ import (
 type Config struct {
 	Node    *raftnode.Node
 	Buckets bucket.Buckets
+	Box     ident.BoxID // this box
 	// IsOwnHost reports whether a host name is an IP address or a name of this box or its circle.
 	// If it is nil, all requests are path-style.
 	IsOwnHost func(host string) bool
@@ -39,22 +42,19 @@ type Config struct {
 // requests for keys such as "a//b".
 type Handler struct {
 	cfg Config
-	run *Run // nil except in the result of ForRun
+	run *Run // nil unless the handler serves the key of a run
 }
 
 // NewHandler returns a handler that accepts the access keys of the circle's users.
 func NewHandler(cfg Config) *Handler { return &Handler{cfg: cfg} }
 
-// Run is one period in which a runner holds the lease of a service.
-type Run struct {
-	ID  string     // the ETag of the lease
-	Key bucket.Key // the temporary access key of the service's program
-}
+// Run is one period in which a runner or a box holds the lease of a service.
+type Run = bucket.Run
 
 // ForRun returns a handler that accepts only the key of run, and only while run holds the lease.
 func (h *Handler) ForRun(run Run) http.Handler { return &Handler{cfg: h.cfg, run: &run} }
 
-// IsRequest reports whether r is an S3 request, which is any request with an AWS signature.
+// IsRequest reports whether r has an AWS signature. See also [Handler.AcceptsUnsigned].
 func IsRequest(r *http.Request) bool { return sigv4.IsSigned(r) }
 
 // ServeUnavailable answers an S3 request at a degraded box.
@@ -81,6 +81,7 @@ type request struct {
 	mayBeHostStyle, isBelowOwnName bool
 	store                          store // the bucket, if the operation needs an existing one
 	isStatusSent                   bool
+	isXMLEscaped                   bool // readXML has applied escapeNonXML
 }
 
 // ServeHTTP implements [http.Handler].
@@ -92,11 +93,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	setCommonHeaders(w.Header())
 	q := &request{Handler: h, ctx: r.Context(), w: w, r: r}
-	err := q.authenticate()
-	if err == nil {
-		err = q.dispatch()
-	}
-	if err != nil {
+	if err := q.serve(); err != nil {
 		q.sendError(q.translateError(err))
 	}
 }
@@ -109,34 +106,71 @@ func setCommonHeaders(h http.Header) {
 	h.Set("X-Content-Type-Options", "nosniff")
 }
 
-func (q *request) authenticate() (err error) {
+func (q *request) serve() error {
 	if q.run == nil && q.r.TLS == nil && netaddr.IsPublic(q.clientAddr()) && !q.isFromHomeNetwork() {
 		return s3error.AccessDenied.Withf("Requests from the internet must use HTTPS.")
 	}
+	at := q.locate(q.r)
+	switch isAllowed := q.applyCORS(at.bucket.CORS); {
+	case isPreflight(q.r) && isAllowed:
+		return nil
+	case isPreflight(q.r):
+		return s3error.AccessDenied.Withf("No CORS rule of the bucket allows this request.")
+	case q.r.Method == http.MethodOptions:
+		return s3error.InvalidRequest.Withf("A preflight request needs the headers Origin and %s.", requestMethodHeader)
+	case IsRequest(q.r):
+	case isFormUpload(q.r):
+		return q.postObject()
+	default:
+		return q.getPublicObject(at)
+	}
+	if err := q.authenticate(); err != nil {
+		return err
+	}
+	q.identifyUser()
+	return q.dispatch()
+}
+
+func (q *request) authenticate() (err error) {
 	if q.signature, err = sigv4.Parse(q.r); err != nil {
 		return err
 	}
-	if q.accessKey, err = q.lookupAccessKey(q.signature.AccessKeyID); err != nil {
+	verify := func(secret string) error { return q.signature.Verify(secret, q.cfg.Node.AgreedTime()) }
+	return q.useAccessKey(q.signature.AccessKeyID, verify)
+}
+
+// useAccessKey makes the key with the given ID the request's, if verify accepts its secret.
+func (q *request) useAccessKey(id string, verify func(secret string) error) (err error) {
+	if q.accessKey, err = q.lookupAccessKey(id); err != nil {
 		return err
 	}
-	if err := q.signature.Verify(q.accessKey.Secret, q.cfg.Node.AgreedTime()); err != nil {
+	if err := verify(q.accessKey.Secret); err != nil {
 		return err
 	}
 	if q.accessKey.IsExposed && !q.isFromHomeNetwork() {
-		return s3error.AccessDenied.Withf("A stolen box knows this access key, so it works only on a home network. Create a new key.")
+		return s3error.AccessDenied.Withf("A stolen box knows this access key, so it works only on a home network. Create a new key, or restart the service that has it.")
 	}
-	q.identifyUser()
 	return nil
 }
 
+// lookupAccessKey finds the key of a user, or that of a run of the service that the request addresses.
 func (q *request) lookupAccessKey(id string) (bucket.Key, error) {
-	if q.run == nil {
-		return q.cfg.Buckets.LookupKey(q.ctx, id)
-	}
-	if id != q.run.Key.ID {
+	if q.run != nil && id != q.run.Key.ID {
 		return bucket.Key{}, bucket.ErrNoSuchKey
+	} else if q.run != nil {
+		return q.run.Key, nil
 	}
-	return q.run.Key, nil
+	if key, err := q.cfg.Buckets.LookupKey(q.ctx, id); !errors.Is(err, bucket.ErrNoSuchKey) {
+		return key, err
+	}
+	names, _ := hostBuckets(q.r.Host, q.cfg.IsOwnHost)
+	inPath, _, _ := strings.Cut(strings.TrimPrefix(q.r.URL.Path, "/"), "/")
+	run, err := q.cfg.Buckets.LookupRun(q.ctx, append(names, inPath), id, raftnode.Linearizable)
+	if err == nil && q.cfg.Buckets.IsHidden(run.Key.Bucket, q.cfg.Box) {
+		err = errHidden
+	}
+	q.Handler = &Handler{cfg: q.cfg, run: &run}
+	return run.Key, err
 }
 
 func (q *request) clientAddr() netip.Addr {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"redhen/appliance/feature/bucket"
 	"redhen/appliance/frontend/s3/s3error"
 	"redhen/provision/ident"
 	"redhen/raftnode"
@@ -15,17 +16,19 @@ var (
 	errNoSuchKey          = s3error.NoSuchKey.Withf("The object does not exist.")
 	errNoSuchUpload       = s3error.NoSuchUpload.Withf("The upload does not exist. It may have been completed or aborted, or it may have expired.")
 	errPreconditionFailed = s3error.PreconditionFailed.Withf("A condition of the request does not hold.")
-	errLeaseLost          = s3error.AccessDenied.Withf("This runner no longer holds the lease of the service.")
+	errLeaseLost          = s3error.AccessDenied.Withf("The run of the service that had this access key has ended.")
 )
 
 // store reads and writes the catalog of one bucket for one access key. It applies the fencing and
 // consistency rules to every operation.
 type store struct {
 	space  *raftnode.Space
+	bucket bucket.Bucket
 	owner  owner
 	author ident.AccountID
 	run    *Run // nil for the keys of users
 
+	isAnonymous   bool
 	confirmUpload func(context.Context) error
 }
 
@@ -38,7 +41,7 @@ func (q *request) openStore(name string, isWrite bool) (store, error) {
 	if err != nil {
 		return store{}, err
 	}
-	s := store{space: q.cfg.Node.Space(b.ID), owner: owner{b.OwnerID}, author: q.accessKey.Account, run: q.run}
+	s := store{space: q.cfg.Node.Space(b.ID), bucket: b, owner: owner{b.OwnerID}, author: q.accessKey.Account, run: q.run}
 	s.confirmUpload = func(ctx context.Context) error { return q.cfg.Buckets.ConfirmUpload(ctx, b) }
 	if s.run == nil || isWrite {
 		return s, nil
@@ -50,10 +53,10 @@ func (q *request) openStore(name string, isWrite bool) (store, error) {
 	return s, err
 }
 
-// consistency returns the mode for reads. A run is the bucket's only writer and uses only this box,
-// so it needs no read barrier.
+// consistency returns the mode for reads. Like websites, public objects stay available at a box that
+// is cut off.
 func (s store) consistency() raftnode.Consistency {
-	if s.run != nil {
+	if s.isAnonymous && s.space.Partitioned() {
 		return raftnode.LocalRead
 	}
 	return raftnode.Linearizable
@@ -103,6 +106,7 @@ func (s store) checkFreeSpace(ctx context.Context) error {
 // write commits w behind the fence, and returns the entry that it has stored, if any.
 func (s store) write(ctx context.Context, w raftnode.ObjectWrite) (catalog.Object, error) {
 	w.Conditions = append([]catalog.ObjectCondition{s.fence()}, w.Conditions...)
+	w.KeepHistory = s.bucket.IsService && s.run == nil
 	o, err := s.space.WriteObjects(ctx, s.author, w)
 	if err == nil && w.Put != nil && s.run == nil { // no key can delete the bucket of a service
 		return o, s.confirmUpload(ctx)

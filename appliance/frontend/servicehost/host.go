@@ -61,6 +61,8 @@ type Config struct {
 	UsesHeartbeats func() bool
 	// S3ForRun returns the S3 handler that accepts the key of one run and fences its writes.
 	S3ForRun func(s3.Run) http.Handler
+	// PublishRun makes every box accept the key of a run. It is cheap to repeat.
+	PublishRun func(context.Context, s3.Run) error
 	// Serve serves HTTP on l until ctx is done, with the box's timeouts and memory budget.
 	Serve func(ctx context.Context, l net.Listener, h http.Handler) error
 	// PublicOrigin returns the origin of a service, and Issuer returns the OpenID Connect issuer.
@@ -193,7 +195,21 @@ func (h *Host) handleLeaseRequest(ctx context.Context, runner *connectedRunner, 
 	}
 	key := bucket.Key{ID: req.RunID, Secret: req.Secret, Account: keyOwner, Bucket: s.ID}
 	runner.run.Store(&s3.Run{ID: runner.agent.ETag(req.RunID), Key: key})
+	h.publishRun(ctx, runner)
 	return tunnel.Reply{Lease: reply, URL: h.cfg.PublicOrigin(s), Issuer: h.cfg.Issuer()}, nil
+}
+
+// publishRun does not fail the lease request, because the next renewal calls it again.
+func (h *Host) publishRun(ctx context.Context, runner *connectedRunner) {
+	run := *runner.run.Load()
+	if runner.credentials.Token != "" {
+		run.TokenID = runner.agent.RunnerID
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	if err := h.cfg.PublishRun(ctx, run); err != nil {
+		h.cfg.Logger.Debug("cannot publish the key of a run", "err", err)
+	}
 }
 
 func (h *Host) s3Handler(runner *connectedRunner) http.Handler {

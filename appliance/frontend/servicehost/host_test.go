@@ -46,7 +46,8 @@ type testEnv struct {
 	ada        ident.AccountID
 	service    ident.ShardID
 
-	isPortClosed atomic.Bool // as the runners report it
+	runKey       atomic.Pointer[lease.Request] // of the runner that last held the lease
+	isPortClosed atomic.Bool                   // as the runners report it
 }
 
 func withService(t *testing.T, houses int, fn func(*testing.T, *testEnv)) {
@@ -106,6 +107,7 @@ func (e *testEnv) requestLease(conn *tunnel.Conn) {
 			req.Op = lease.OpRelease
 		case reply.Lease.IsHeld:
 			req.Op = lease.OpRenew
+			e.runKey.Store(new(req))
 		default:
 			req.Op = lease.OpAcquire
 		}

@@ -80,6 +80,14 @@ func (s *Server) IsOwnHost(hostport string) bool {
 	return slices.ContainsFunc(s.cfg.HostNames(), func(own string) bool { return strings.EqualFold(own, host) })
 }
 
+// HasPage reports whether r is for one of the server's pages. A form from another origin is not,
+// unless it is one of those that [Server.ServeHTTP] accepts.
+func (s *Server) HasPage(r *http.Request) bool {
+	_, pattern := s.mux.Handler(r)
+	isOwn := r.Method == http.MethodGet || r.Method == http.MethodHead || isSameOrigin(r) || guestui.IsGuestFormRequest(r) || photosui.IsShareTargetRequest(r)
+	return pattern != "/" && isOwn || connectui.IsLoginFlowRequest(r)
+}
+
 // isSameOrigin reports whether the Origin header shows that a form was submitted from one of this
 // server's pages.
 func isSameOrigin(r *http.Request) bool {

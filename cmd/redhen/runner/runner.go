@@ -82,6 +82,7 @@ func (cfg Config) environment(r tunnel.Reply) []string {
 		"REDHEN_BUCKET=" + cfg.Service,
 		"REDHEN_URL=" + cmp.Or(r.URL, cfg.BoxURL+"/~"+cfg.Service),
 		"REDHEN_ISSUER=" + r.Issuer,
+		"REDHEN_PUBLIC_S3_URL=" + cmp.Or(r.Issuer, cfg.BoxURL),
 		"REDHEN_PORT=" + strconv.Itoa(cfg.Port),
 	}
 }

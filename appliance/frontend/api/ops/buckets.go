@@ -3,6 +3,7 @@ package ops
 import (
 	"cmp"
 	"context"
+	"strings"
 
 	"redhen/appliance/account/audit"
 	"redhen/appliance/circle"
@@ -30,6 +31,8 @@ func (s Buckets) Operations() []Operation {
 		bindAction(api.PurgeBucketHistory, s.purgeHistory),
 		bindAction(api.SetBucketRole, s.setRole),
 		bindAction(api.ProtectBucket, s.protect),
+		bindAction(api.SetBucketPublic, s.setPublic),
+		bindAction(api.SetBucketCORS, s.setCORS),
 		bind(api.RollBackBucket, s.rollBack),
 		bind(api.ListAccessKeys, s.listKeys),
 		bind(api.CreateAccessKey, s.createKey),
@@ -99,6 +102,7 @@ func toAPIBucket(b bucket.Bucket, logins map[ident.AccountID]string) api.Bucket 
 	out := api.Bucket{
 		Name: b.Name, OwnerLogin: logins[b.OwnerID], Members: map[string]string{}, CreatedAt: b.CreatedAt,
 		IsProtected: b.IsProtected, IsService: b.IsService, IsDeleted: !b.DeletedAt.IsZero(),
+		PublicPrefixes: b.PublicPrefixes, CORSOrigins: b.CORSOrigins(),
 	}
 	for _, m := range b.Members {
 		out.Members[logins[m.Account]] = bucket.RoleName(m.Permission)
@@ -133,6 +137,33 @@ func (s Buckets) manage(ctx context.Context, by api.Caller, in api.BucketRequest
 	}
 }
 
+// manageObjects is like manage, but also accepts the bucket of a service. change must check the role.
+func (s Buckets) manageObjects(ctx context.Context, by api.Caller, in api.BucketRequest, change func(context.Context, ident.AccountID, string) error) error {
+	found, user, err := s.find(ctx, by, in)
+	if err != nil {
+		return err
+	}
+	return change(ctx, user, found.Name)
+}
+
+func (s Buckets) setPublic(ctx context.Context, by api.Caller, in api.BucketPublicRequest) error {
+	return s.manageObjects(ctx, by, in.BucketRequest, func(ctx context.Context, user ident.AccountID, name string) error {
+		err := s.Buckets.SetPublic(ctx, user, name, in.Prefixes)
+		auditFor(s.Audit, by, user).RecordCommand(err, user, audit.AccessChanged, name)
+		return err
+	})
+}
+
+func (s Buckets) setCORS(ctx context.Context, by api.Caller, in api.BucketCORSRequest) error {
+	return s.manageObjects(ctx, by, in.BucketRequest, func(ctx context.Context, user ident.AccountID, name string) error {
+		rules, err := bucket.CORSRulesFor(strings.Join(in.Origins, " "))
+		if err != nil {
+			return err
+		}
+		return s.Buckets.SetCORS(ctx, user, name, rules)
+	})
+}
+
 func (s Buckets) remove(ctx context.Context, by api.Caller, in api.BucketRequest) error {
 	return s.manage(ctx, by, in, s.Buckets.SoftDelete)
 }
@@ -142,7 +173,7 @@ func (s Buckets) restore(ctx context.Context, by api.Caller, in api.BucketReques
 }
 
 func (s Buckets) purgeHistory(ctx context.Context, by api.Caller, in api.BucketRequest) error {
-	return s.manage(ctx, by, in, s.Buckets.PurgeHistory)
+	return s.manageObjects(ctx, by, in, s.Buckets.PurgeHistory)
 }
 
 func (s Buckets) setRole(ctx context.Context, by api.Caller, in api.BucketMemberRequest) error {
@@ -171,7 +202,7 @@ func (s Buckets) protect(ctx context.Context, by api.Caller, in api.ProtectBucke
 
 func (s Buckets) rollBack(ctx context.Context, by api.Caller, in api.RollbackRequest) (api.RollbackResult, error) {
 	var out api.RollbackResult
-	err := s.manage(ctx, by, in.BucketRequest, func(ctx context.Context, user ident.AccountID, name string) error {
+	err := s.manageObjects(ctx, by, in.BucketRequest, func(ctx context.Context, user ident.AccountID, name string) error {
 		result, err := s.Buckets.Rollback(ctx, user, name, in.To)
 		out = api.RollbackResult(result)
 		return err

@@ -29,16 +29,19 @@ const (
 	InvalidDigest                     Code = "InvalidDigest"
 	InvalidPart                       Code = "InvalidPart"
 	InvalidPartOrder                  Code = "InvalidPartOrder"
+	InvalidPolicyDocument             Code = "InvalidPolicyDocument"
 	InvalidRange                      Code = "InvalidRange"
 	InvalidRequest                    Code = "InvalidRequest"
 	InvalidStorageClass               Code = "InvalidStorageClass"
 	InvalidURI                        Code = "InvalidURI"
 	KeyTooLong                        Code = "KeyTooLongError"
+	MalformedPOSTRequest              Code = "MalformedPOSTRequest"
 	MalformedTrailer                  Code = "MalformedTrailerError"
 	MalformedXML                      Code = "MalformedXML"
 	MaxMessageLengthExceeded          Code = "MaxMessageLengthExceeded"
 	MetadataTooLarge                  Code = "MetadataTooLarge"
 	NoSuchBucket                      Code = "NoSuchBucket"
+	NoSuchCORSConfiguration           Code = "NoSuchCORSConfiguration"
 	NoSuchKey                         Code = "NoSuchKey"
 	NoSuchUpload                      Code = "NoSuchUpload"
 	NoSuchVersion                     Code = "NoSuchVersion"
@@ -59,7 +62,7 @@ func (c Code) Status() int {
 	switch c {
 	case AccessDenied, InvalidAccessKeyID, RequestTimeTooSkewed, SignatureDoesNotMatch:
 		return http.StatusForbidden
-	case NoSuchBucket, NoSuchKey, NoSuchUpload, NoSuchVersion:
+	case NoSuchBucket, NoSuchCORSConfiguration, NoSuchKey, NoSuchUpload, NoSuchVersion:
 		return http.StatusNotFound
 	case BucketAlreadyExists, BucketNotEmpty, ConditionalRequestConflict:
 		return http.StatusConflict

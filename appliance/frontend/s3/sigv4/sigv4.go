@@ -67,7 +67,7 @@ func Parse(r *http.Request) (*Signature, error) {
 	case IsSigned(r):
 		return nil, s3error.InvalidRequest.Withf("Please use AWS4-HMAC-SHA256 (Signature Version 4). In boto3 and the AWS CLI, set signature_version to s3v4.")
 	}
-	return nil, s3error.AccessDenied.Withf("Anonymous access is not supported.")
+	return nil, s3error.AccessDenied.Withf("This request needs an access key.")
 }
 
 func (s *Signature) parseHeader(list string) (err error) {
@@ -141,10 +141,7 @@ func (s *Signature) Verify(secret string, now time.Time) error {
 			return s3error.AccessDenied.Withf("The header %.100s must be signed.", name)
 		}
 	}
-	s.signingKey = []byte("AWS4" + secret)
-	for part := range strings.SplitSeq(s.scope, "/") {
-		s.signingKey = hmacSHA256(s.signingKey, part)
-	}
+	s.signingKey = signingKey(secret, s.scope)
 	// Some clients sign the path as they send it. Both spellings name the same object.
 	// boto3 signs the host in lower case, but leaves it as it was typed in a presigned URL.
 	for _, path := range []string{EscapePath(s.request.URL.Path), s.request.URL.EscapedPath()} {
@@ -154,7 +151,17 @@ func (s *Signature) Verify(secret string, now time.Time) error {
 			}
 		}
 	}
-	return s3error.SignatureDoesNotMatch.Withf("The signature is wrong. Check the secret access key.")
+	return errWrongSignature
+}
+
+var errWrongSignature = s3error.SignatureDoesNotMatch.Withf("The signature is wrong. Check the secret access key.")
+
+func signingKey(secret, scope string) []byte {
+	key := []byte("AWS4" + secret)
+	for part := range strings.SplitSeq(scope, "/") {
+		key = hmacSHA256(key, part)
+	}
+	return key
 }
 
 func (s *Signature) checkTime(now time.Time) error {

@@ -2,6 +2,8 @@ package bucketsui
 
 import (
 	"errors"
+	"regexp"
+	"strings"
 	"time"
 
 	"redhen/appliance/feature/bucket"
@@ -20,6 +22,8 @@ import (
 type bucketBody struct {
 	bucket.Bucket
 	CanManage    bool
+	IsManager    bool   // like CanManage, but also for the bucket of a service
+	Address      string // to which the key of a public object is appended
 	Stats        catalog.Stats
 	Listing      listing
 	ReadError    string // why Stats and Listing are missing
@@ -60,6 +64,13 @@ func (p *Pages) renderBucket(q *page.Request, f *page.Form) error {
 		return err
 	}
 	body := bucketBody{Bucket: b, CanManage: canManage(b, q.UserSession.Account), OwnerName: users.DisplayNames[b.OwnerID], Clock: q.Now().Format("15:04 MST")}
+	body.IsManager, body.Address = b.PermissionOf(q.UserSession.Account) == circlestate.PermissionManage, endpoint(q)+"/"+bucket.PublicPathPrefix+b.Name+"/"
+	if f.Get("what") != "public" {
+		f.Values["prefixes"] = strings.Join(b.PublicPrefixes, "\n")
+	}
+	if f.Get("what") != "cors" {
+		f.Values["origins"] = strings.Join(b.CORSOrigins(), "\n")
+	}
 	body.BackupStatus = p.describeBackup(q, b)
 	for _, id := range users.ActiveIDs {
 		if id != b.OwnerID {
@@ -90,6 +101,8 @@ func (p *Pages) describeBackup(q *page.Request, b bucket.Bucket) string {
 	return q.Translate("backups.unknown")
 }
 
+var lineBreaks = regexp.MustCompile(`[\r\n][\s\pZ]*`)
+
 func applyBucketForm(q *page.Request, f *page.Form) error {
 	in := api.BucketRequest{Bucket: q.R.PathValue("bucket")}
 	next := Path + "/" + in.Bucket
@@ -98,6 +111,14 @@ func applyBucketForm(q *page.Request, f *page.Form) error {
 		op := api.ProtectBucket
 		op.NeedsPassword = action == "unprotect"
 		return redirectIfDone(q, page.Run(q, op, api.ProtectBucketRequest{BucketRequest: in, On: action == "protect"}), next, "bucket.saved")
+	case "public", "private":
+		change := api.BucketPublicRequest{BucketRequest: in}
+		if action == "public" { // an empty field gives the empty prefix, but an empty line does not
+			change.Prefixes = lineBreaks.Split(f.Get("prefixes"), -1)
+		}
+		return redirectIfDone(q, page.Run(q, api.SetBucketPublic, change), next, "bucket.saved")
+	case "cors":
+		return redirectIfDone(q, page.Run(q, api.SetBucketCORS, api.BucketCORSRequest{BucketRequest: in, Origins: []string{f.Get("origins")}}), next, "bucket.saved")
 	case "purge":
 		return redirectIfDone(q, page.Run(q, api.PurgeBucketHistory, in), next, "bucket.purged")
 	case "delete":

@@ -67,7 +67,7 @@ func (p *Pages) exposedKeyCards(q *page.Request, _ status.Report) []page.ActionC
 // that the user can correct, the handler calls render to show the form again.
 func formHandler(apply, render func(*page.Request, *page.Form) error) page.Handler {
 	return page.WithForm(func(q *page.Request, f *page.Form) error {
-		if err := apply(q, f); err == nil || !f.SetError(err, "password") {
+		if err := apply(q, f); err == nil || !f.SetError(err, "password", "prefixes", "origins") {
 			return err
 		}
 		return render(q, f)
@@ -123,11 +123,15 @@ func takeNewKey(q *page.Request) *page.CopyableText {
 		return nil
 	}
 	q.FlashStore.Delete(id)
-	endpoint := q.BaseURL()
+	return &page.CopyableText{Label: key.Label, Text: "AWS_ENDPOINT_URL=" + endpoint(q) + "\nAWS_ACCESS_KEY_ID=" + key.ID + "\nAWS_SECRET_ACCESS_KEY=" + key.Secret}
+}
+
+// endpoint returns the S3 endpoint that works in most places.
+func endpoint(q *page.Request) string {
 	if domain := q.PublicDomain(); domain != "" {
-		endpoint = "https://" + domain
+		return "https://" + domain
 	}
-	return &page.CopyableText{Label: key.Label, Text: "AWS_ENDPOINT_URL=" + endpoint + "\nAWS_ACCESS_KEY_ID=" + key.ID + "\nAWS_SECRET_ACCESS_KEY=" + key.Secret}
+	return q.BaseURL()
 }
 
 func (p *Pages) applyListForm(q *page.Request, f *page.Form) error {

@@ -1,6 +1,7 @@
 package sitesui
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -27,8 +28,18 @@ func (q *request) visibleTitle(s site.Site) string {
 	return q.Translate("sites.box.unshown")
 }
 
+// hideableSites returns the sites, services and public buckets.
+func (q *request) hideableSites() ([]site.Site, error) {
+	sites, sitesErr := q.Sites.WithServices().List()
+	buckets, bucketsErr := q.Sites.PublicBuckets()
+	for i, b := range buckets {
+		buckets[i].Title = q.Translate("bucket.hide.title", "name", b.Name)
+	}
+	return append(sites, buckets...), errors.Join(sitesErr, bucketsErr)
+}
+
 func (q *request) handleBoxSitesPage() error {
-	all, err := q.Sites.WithServices().List()
+	all, err := q.hideableSites()
 	if err != nil {
 		return err
 	}
@@ -44,14 +55,12 @@ func (q *request) handleBoxSitesPage() error {
 
 // handleSetSiteDisabled disables or enables serving a site from this box.
 func (q *request) handleSetSiteDisabled(f *page.Form) error {
-	s, err := q.Sites.WithServices().ByName(f.Get("site"))
-	if err != nil {
-		return err
+	all, err := q.hideableSites()
+	i := slices.IndexFunc(all, func(s site.Site) bool { return s.Name == f.Get("site") })
+	if err != nil || i < 0 {
+		return cmp.Or(err, space.ErrNotFound)
 	}
-	all, err := q.Sites.WithServices().List()
-	if err != nil {
-		return err
-	}
+	s := all[i]
 	off, messageKey := f.Get("what") == "off", "sites.box.on.done"
 	if off {
 		messageKey = "sites.box.off.done"
