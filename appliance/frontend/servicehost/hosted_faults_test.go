@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -32,6 +33,7 @@ import (
 type faultyProgram struct {
 	last       atomic.Pointer[programRun]
 	isCrashing atomic.Bool // every start fails
+	isLagging  atomic.Bool // the boxes do not pass changes of the record to their workers
 }
 
 type programRun struct {
@@ -54,6 +56,31 @@ func (p *faultyProgram) run(ctx context.Context, spec container.Spec, l net.List
 	<-ctx.Done()
 	time.Sleep(10 * time.Second)
 	return os.WriteFile(filepath.Join(spec.Volumes["/data"], "last"), []byte("words"), 0o644)
+}
+
+// slowRuntime lets a box lag, and lets each command take a second.
+type slowRuntime struct {
+	*hostingtest.Runtime
+	program *faultyProgram
+}
+
+func (r slowRuntime) Check() error {
+	for r.program.isLagging.Load() {
+		time.Sleep(time.Second)
+	}
+	return nil
+}
+
+func (r slowRuntime) Start(d hosting.Disk, n hosting.Network, spec container.Spec) (hosting.Container, error) {
+	c, err := r.Runtime.Start(d, n, spec)
+	return slowContainer{c}, err
+}
+
+type slowContainer struct{ hosting.Container }
+
+func (c slowContainer) Exec(ctx context.Context, args []string, stdin io.Reader, output io.Writer) (int, error) {
+	time.Sleep(time.Second)
+	return c.Container.Exec(ctx, args, stdin, output)
 }
 
 // callBucket sends an S3 request as the running program would.
@@ -171,5 +198,35 @@ func TestHosted_SavesAHungProgramAndARemovedService(t *testing.T) {
 		e.must(e.oak.Services().Restore(t.Context(), e.ada, "notes"))
 		e.await(e.oak, hosting.StateRunning, "")
 		e.expect(e.oak, "post", "just before the removal")
+	})
+}
+
+func TestHosted_StartsNoOutdatedImageAndLimitsCommands(t *testing.T) {
+	withHostedService(t, 2, func(t *testing.T, e hostedEnv) {
+		e.consent(e.oak)
+		digest, first := e.importImage("second"), e.program.last.Load()
+		e.program.isLagging.Store(true)
+		e.change(func(p *circlestate.Program) { p.Image = digest })
+		e.program.isCrashing.Store(true)
+		first.stopServing()
+		if time.Sleep(20 * time.Second); e.program.last.Load() != first {
+			t.Errorf("the box has started %v", e.program.last.Load().spec.Args)
+		}
+		e.program.isCrashing.Store(false)
+		e.program.isLagging.Store(false)
+		e.expect(e.oak, "", "[/notes second]")
+
+		var refused atomic.Int64
+		var commands sync.WaitGroup
+		for range hosting.MaxCommands + 1 {
+			commands.Go(func() {
+				if out, _ := e.oak.ProgramHost().Exec(t.Context(), e.service, []string{"ls"}, nil); strings.Contains(out.String(), "too many") {
+					refused.Add(1)
+				}
+			})
+		}
+		if commands.Wait(); refused.Load() != 1 {
+			t.Errorf("%d commands were refused", refused.Load())
+		}
 	})
 }

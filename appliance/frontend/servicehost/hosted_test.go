@@ -38,6 +38,7 @@ func withHostedService(t *testing.T, houses int, fn func(*testing.T, hostedEnv))
 	program := &faultyProgram{}
 	for _, name := range names {
 		machines[name] = hostingtest.NewMachine(t, "amd64", program.run)
+		machines[name].Runtime = slowRuntime{machines[name].Runtime.(*hostingtest.Runtime), program}
 	}
 	machines[names[houses-1]].Architecture = "arm64"
 	synctest.Test(t, func(t *testing.T) {
@@ -157,7 +158,7 @@ func (e hostedEnv) history(at *appliancetest.Box) []snapshot.Info {
 }
 
 func (e hostedEnv) runtime(at *appliancetest.Box) *hostingtest.Runtime {
-	return e.machines[at.Name].Runtime.(*hostingtest.Runtime)
+	return e.machines[at.Name].Runtime.(slowRuntime).Runtime
 }
 
 func (e hostedEnv) hasFault(at *appliancetest.Box, code status.FaultCode) bool {

@@ -94,15 +94,14 @@ func (h *Host) store(answer consent) error {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	list := slices.Clone(h.consents)
-	if i := slices.IndexFunc(list, func(c consent) bool { return c.Service == answer.Service }); i >= 0 && !list[i].IsDeclined {
+	list := slices.DeleteFunc(slices.Clone(h.consents), func(c consent) bool {
+		return c.Service == answer.Service && c.IsDeclined || !slices.ContainsFunc(services, func(s service.Service) bool { return s.ID == c.Service })
+	})
+	if i := slices.IndexFunc(list, func(c consent) bool { return c.Service == answer.Service }); i >= 0 {
 		list[i] = answer // keeps its claim to memory
 	} else {
-		list = append(slices.DeleteFunc(list, func(c consent) bool { return c.Service == answer.Service }), answer)
+		list = append(list, answer)
 	}
-	list = slices.DeleteFunc(list, func(c consent) bool {
-		return !slices.ContainsFunc(services, func(s service.Service) bool { return s.ID == c.Service })
-	})
 	content, _ := json.Marshal(list) // a consent has no types that could fail
 	if err := atomicfile.WriteWithBackup(h.consentFile(), content); err != nil {
 		return fmt.Errorf("store the consent to host services: %w", err)

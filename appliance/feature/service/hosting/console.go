@@ -50,10 +50,10 @@ func (b *logBuffer) note(format string, args ...any) {
 	fmt.Fprintf(b, "%s redhen: %s\n", time.Now().UTC().Format(time.RFC3339), fmt.Sprintf(format, args...))
 }
 
-func (b *logBuffer) read() Output {
+func (b *logBuffer) read(box ident.BoxID) Output {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return Output{Text: bytes.Clone(b.data[max(0, len(b.data)-MaxLogBytes):]), IsCut: b.total > MaxLogBytes, Age: time.Since(b.lastWrite)}
+	return Output{Box: box, Text: bytes.Clone(b.data[max(0, len(b.data)-MaxLogBytes):]), IsCut: b.total > MaxLogBytes, Age: time.Since(b.lastWrite)}
 }
 
 // Output is the standard output and standard error of a program or a command.
@@ -70,12 +70,8 @@ func (o Output) String() string { return strings.ToValidUTF8(string(o.Text), "\u
 
 // Log returns the output of a service's program at each reachable box that has run it since the box
 // started. The box with the newest output is last.
-func (h *Host) Log(ctx context.Context, id ident.ShardID) (logs []Output) {
-	for box, log := range askAll(ctx, h, logCall, id, h.localLog) {
-		if log.Box = box; len(log.Text) > 0 {
-			logs = append(logs, log)
-		}
-	}
+func (h *Host) Log(ctx context.Context, id ident.ShardID) []Output {
+	logs := slices.DeleteFunc(askAll(ctx, h, logCall, id, h.localLog), func(log Output) bool { return len(log.Text) == 0 })
 	slices.SortStableFunc(logs, func(a, b Output) int { return int((b.Age - a.Age).Milliseconds()) })
 	return logs
 }
@@ -86,7 +82,7 @@ func (h *Host) localLog(_ context.Context, id ident.ShardID) (Output, error) {
 	if h.logs[id] == nil {
 		return Output{}, nil
 	}
-	return h.logs[id].read(), nil
+	return h.logs[id].read(h.cfg.Box), nil
 }
 
 type execRequest struct {
@@ -100,9 +96,7 @@ type execRequest struct {
 func (h *Host) Exec(ctx context.Context, id ident.ShardID, args []string, stdin []byte) (Output, error) {
 	for _, s := range h.Statuses(ctx, id) {
 		if s.State == StateRunning || s.State == StateStarting {
-			out, err := ask(ctx, h, s.Box, execCall, execRequest{id, args, stdin}, h.localExec)
-			out.Box = s.Box
-			return out, err
+			return ask(ctx, h, s.Box, execCall, execRequest{id, args, stdin}, h.localExec)
 		}
 	}
 	return Output{}, ErrNotRunning
@@ -128,7 +122,7 @@ func (h *Host) localExec(ctx context.Context, req execRequest) (Output, error) {
 		buffer.note("the command did not finish: %v", err)
 		code = 125 // as in "docker exec"
 	}
-	out := buffer.read()
+	out := buffer.read(h.cfg.Box)
 	out.ExitCode = code
 	return out, nil
 }

@@ -101,8 +101,13 @@ func New(cfg Config) *Host {
 // programs and saves their data.
 func (h *Host) Run(ctx context.Context) error {
 	var workers sync.WaitGroup
-	h.closeRuntime() // containers outlive a process that was killed
-	defer h.closeRuntime()
+	closeRuntime := func() {
+		if err := h.cfg.Machine.Runtime.Close(); err != nil {
+			h.cfg.Logger.Warn("cannot remove the remains of containers", "err", err)
+		}
+	}
+	closeRuntime() // containers outlive a process that was killed
+	defer closeRuntime()
 	defer workers.Wait()
 	for isDue := true; ; {
 		changed := h.cfg.CircleChanged()
@@ -117,12 +122,6 @@ func (h *Host) Run(ctx context.Context) error {
 		case <-h.wake:
 			isDue = true
 		}
-	}
-}
-
-func (h *Host) closeRuntime() {
-	if err := h.cfg.Machine.Runtime.Close(); err != nil {
-		h.cfg.Logger.Warn("cannot remove the remains of containers", "err", err)
 	}
 }
 

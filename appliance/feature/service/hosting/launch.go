@@ -1,6 +1,7 @@
 package hosting
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -40,16 +41,8 @@ func runVariables(gateway netip.Addr, g supervisor.Grant) map[string]string {
 }
 
 // launchSettings returns the arguments and the environment of the program, with its secrets.
-func (w *worker) launchSettings(t target, runVars map[string]string) (s launchSettings, err error) {
-	defer func() {
-		if err != nil {
-			err = fmt.Errorf("%w: %w", ProblemSettings, err)
-		}
-	}()
+func (w *worker) launchSettings(t target, runVars map[string]string) (launchSettings, error) {
 	origin, issuer, err := w.cfg.Addresses(t.Service)
-	if err != nil {
-		return s, err
-	}
 	vars := map[string]string{
 		"REDHEN_URL": origin, "REDHEN_HOST": strings.TrimPrefix(origin, "https://"), "REDHEN_PORT": strconv.Itoa(t.Service.Program.Port),
 		"REDHEN_ISSUER": issuer, "REDHEN_PUBLIC_S3_URL": issuer, "REDHEN_CLIENT_ID": t.Service.Name, "REDHEN_BUCKET": t.Service.Name,
@@ -62,12 +55,12 @@ func (w *worker) launchSettings(t target, runVars map[string]string) (s launchSe
 	withDefaults := t.Service
 	withDefaults.Program = new(*t.Service.Program)
 	withDefaults.Program.Env = append(defaults, t.Service.Program.Env...)
-	if s.env, err = w.cfg.Registry.Environment(withDefaults, vars); err != nil {
-		return s, err
+	env, envErr := w.cfg.Registry.Environment(withDefaults, vars)
+	args, argsErr := w.cfg.Registry.Arguments(t.Service, vars)
+	if err = cmp.Or(err, envErr, argsErr); err != nil {
+		err = fmt.Errorf("%w: %w", ProblemSettings, err)
 	}
-	s.args, err = w.cfg.Registry.Arguments(t.Service, vars)
-	s.issuer = issuer
-	return s, err
+	return launchSettings{args, env, issuer}, err
 }
 
 // httpsPorts returns the ports at which the program may look for the circle's names.

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"iter"
 	"net/http"
 	"sync"
 	"time"
@@ -64,8 +63,8 @@ func ask[In, Out any](ctx context.Context, h *Host, box ident.BoxID, path string
 	return out, err
 }
 
-// askAll calls local at all boxes at once, and yields the answers that arrive in time.
-func askAll[In, Out any](ctx context.Context, h *Host, path string, in In, local func(context.Context, In) (Out, error)) iter.Seq2[ident.BoxID, Out] {
+// askAll calls local at all boxes at once, and returns the answers that arrive in time.
+func askAll[In, Out any](ctx context.Context, h *Host, path string, in In, local func(context.Context, In) (Out, error)) (list []Out) {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	boxes := []ident.BoxID{h.cfg.Box}
@@ -78,11 +77,10 @@ func askAll[In, Out any](ctx context.Context, h *Host, path string, in In, local
 		calls.Go(func() { answers[i], errs[i] = ask(ctx, h, box, path, in, local) })
 	}
 	calls.Wait()
-	return func(yield func(ident.BoxID, Out) bool) {
-		for i, box := range boxes {
-			if errs[i] == nil && !yield(box, answers[i]) {
-				return
-			}
+	for i, answer := range answers {
+		if errs[i] == nil {
+			list = append(list, answer)
 		}
 	}
+	return list
 }

@@ -126,12 +126,8 @@ func (s *BoxStatus) setProblem(state State, err error, fallback Problem) {
 
 // Statuses returns the status of a service at each box that answers in time, this box first. For a
 // service that does not exist yet, it tells which boxes could host one.
-func (h *Host) Statuses(ctx context.Context, id ident.ShardID) (list []BoxStatus) {
-	for box, status := range askAll(ctx, h, statusCall, id, h.localStatus) {
-		status.Box = box
-		list = append(list, status)
-	}
-	return list
+func (h *Host) Statuses(ctx context.Context, id ident.ShardID) []BoxStatus {
+	return askAll(ctx, h, statusCall, id, h.localStatus)
 }
 
 // LocalStatus returns the status of a service at this box.

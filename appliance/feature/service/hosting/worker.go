@@ -96,7 +96,7 @@ func (w *worker) run() {
 		}
 	}
 	standby.Wait()
-	if err := w.copy.close(); err != nil {
+	if err := errors.Join(w.copy.closeData(), w.copy.closeImage()); err != nil {
 		w.log.Warn("cannot unmount the disks of the service", "err", err)
 	}
 }
@@ -128,7 +128,7 @@ func (w *worker) standBy() {
 
 // prepare updates the working copy and the status. The caller holds copyLock.
 func (w *worker) prepare(ctx context.Context, t target) error {
-	if !w.copy.hasImageOf(t) {
+	if w.copy.digest != t.Service.Program.Image {
 		w.update(func() { w.status, w.isPrepared = BoxStatus{State: StatePreparing}, false })
 	}
 	err := w.copy.prepare(ctx, t)

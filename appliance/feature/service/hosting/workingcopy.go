@@ -68,8 +68,6 @@ func DecodeLabel(label snapshot.Label) (p circlestate.Program, _ error) {
 	return p, err
 }
 
-func (c *workingCopy) hasImageOf(t target) bool { return c.digest == t.Service.Program.Image }
-
 // prepare unpacks the image and restores the newest snapshot, unless a request to go back is
 // pending. It is cheap if nothing has changed.
 func (c *workingCopy) prepare(ctx context.Context, t target) error {
@@ -148,9 +146,14 @@ func (c *workingCopy) unpackImage(ctx context.Context, digest string) error {
 		return cmp.Or(err, error(ProblemArchitecture))
 	}
 	const bytesPerInode = 8 << 10
-	if err := c.openImage(diskSize(max(platform.UnpackedBytes, platform.Files*bytesPerInode))); err != nil {
+	if err := c.closeImage(); err != nil {
 		return err
 	}
+	disk, err := c.cfg.Machine.Runtime.OpenDisk(c.id.String()+imageDiskSuffix, diskSize(max(platform.UnpackedBytes, platform.Files*bytesPerInode)))
+	if err != nil {
+		return err
+	}
+	c.image = disk
 	marker, want := filepath.Join(c.image.Path(), "image"), fmt.Sprintf("%s %s %d", digest, c.cfg.Machine.Architecture, c.data.IDOffset())
 	if have, _ := atomicfile.Read(marker, 256); string(have) != want {
 		if err := cmp.Or(atomicfile.Remove(marker), os.RemoveAll(c.rootFS())); err != nil {
@@ -169,19 +172,6 @@ func (c *workingCopy) unpackImage(ctx context.Context, digest string) error {
 	c.digest, c.platform = digest, platform
 	return nil
 }
-
-func (c *workingCopy) openImage(size int64) error {
-	if err := c.closeImage(); err != nil {
-		return err
-	}
-	disk, err := c.cfg.Machine.Runtime.OpenDisk(c.id.String()+imageDiskSuffix, size)
-	if err == nil {
-		c.image = disk
-	}
-	return err
-}
-
-func (c *workingCopy) close() error { return errors.Join(c.closeData(), c.closeImage()) }
 
 func (c *workingCopy) closeData() error {
 	if c.data != nil {
