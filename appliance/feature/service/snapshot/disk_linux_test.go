@@ -137,6 +137,8 @@ func TestReplica_HandlesFullDisks(t *testing.T) {
 func TestCatchUp_SurvivesPowerCuts(t *testing.T) {
 	store, d := newStore(), newDisk(t, "16M")
 	holder, standby := newBox(t, store).start(), d.newBox(store)
+	holder.write("a", 0, []byte("a"))
+	holder.write("b", 0, []byte("b"))
 	var images []string
 	cutPower := func() {
 		images = append(images, filepath.Join(t.TempDir(), "image"))
@@ -145,8 +147,9 @@ func TestCatchUp_SurvivesPowerCuts(t *testing.T) {
 	for round := range 2 {
 		for i := range 2 {
 			holder.write("data/db", int64(i*pageSize), randomBytes(100_000+round+2*i))
-			holder.write("data/new", 0, randomBytes(5000+round))
-			testkit.Must(t, os.Rename(holder.path("data/new"), holder.path(fmt.Sprint("data/", round, i))))
+			if i == 0 { // a delta with a swap fits twice, but must be applied only once
+				testkit.Must(t, unix.Renameat2(unix.AT_FDCWD, holder.path("a"), unix.AT_FDCWD, holder.path("b"), unix.RENAME_EXCHANGE))
+			}
 			holder.save()
 		}
 		store.onOpen = func() { testkit.Must(t, Dir{Path: d.path}.sync()); cutPower() }

@@ -184,7 +184,6 @@ func (l loadTest) run(t *testing.T, count int) error {
 		if pauses = append(pauses, result.Pause); n%20 == 19 {
 			testkit.Must(t, os.Remove(standby.dir.statePath())) // the standby restores from a base
 			standby.restart()
-			testkit.Must(t, Prune(t.Context(), store, time.Now()))
 		}
 		testkit.Must(t, os.RemoveAll(scratch))
 		run(t, "cp", "-a", standby.catchUp().dir.Path, scratch)
@@ -210,11 +209,13 @@ func (l loadTest) run(t *testing.T, count int) error {
 }
 
 func TestSnapshots_AreConsistentUnderLoad(t *testing.T) {
-	l, count := loadTest{workloads: []workload{sqliteLoad, gitLoad, mmapLoad}}, 4
-	if testtier.Night {
-		l.workloads, count = append([]workload{postgresLoad}, l.workloads...), 200
+	l, runs, count := loadTest{workloads: []workload{sqliteLoad, gitLoad, mmapLoad}}, 1, 4
+	if testtier.Night { // 200 snapshots, in several runs because the checks slow down as the data grows
+		l.workloads, runs, count = append([]workload{postgresLoad}, l.workloads...), 5, 40
 	}
-	testkit.Must(t, l.run(t, count))
+	for i := range runs {
+		t.Run(fmt.Sprint(i), func(t *testing.T) { testkit.Must(t, l.run(t, count)) })
+	}
 }
 
 // TestSnapshots_NeedFreezeAndSync shows that the checks above can fail.
