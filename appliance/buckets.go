@@ -39,7 +39,11 @@ func (a *Appliance) isS3Request(mux *http.ServeMux, r *http.Request) bool {
 		return s3.IsRequest(r) && a.s3Handler.IsSignedByRun(r, site)
 	}
 	return s3.IsRequest(r) || a.s3Handler.AcceptsUnsigned(r, func() bool {
-		_, pattern := mux.Handler(r)
+		announced := *r // a preflight belongs to the frontend of the request that will follow it
+		if r.Method == http.MethodOptions {
+			announced.Method = r.Header.Get("Access-Control-Request-Method")
+		}
+		_, pattern := mux.Handler(&announced)
 		return pattern != "/" || a.isAppRequest(r) || strings.HasPrefix(r.URL.Path+"/", docs.URLPrefix) || a.webServer.HasPage(r)
 	})
 }

@@ -157,7 +157,7 @@ func TestPublic_ServesOnlyWhatTheManagerChose(t *testing.T) {
 func TestPublic_TakesNoPathFromOtherFrontends(t *testing.T) {
 	withCircle(t, 1, func(t *testing.T, at []client) {
 		c := at[0].withKey(bucket.KeyOptions{})
-		for _, path := range []string{"/files/anna/a", "/oidc/userinfo", "/passkey/a", "/remote.php/dav", "/live/a", "/help/a", "/static/a/b"} {
+		for _, path := range []string{"/files/anna/a", "/oidc/keys", "/passkey/a", "/remote.php/dav", "/live/a", "/help/a", "/static/a/b"} {
 			name := strings.Split(path, "/")[1]
 			c.expect("200", "PUT /"+name, "", "X-Amz-Acl", "public-read")
 			c.expect("200", "PUT "+path, "planted")
@@ -167,7 +167,7 @@ func TestPublic_TakesNoPathFromOtherFrontends(t *testing.T) {
 				t.Errorf("the bucket answers GET %s", path)
 			}
 			c.visit("200 planted$", "GET /s3"+path, "")
-			r := c.box.NewBrowser().Do("OPTIONS", path, nil, "Origin", "https://evil.example", "Access-Control-Request-Method", "DELETE")
+			r := c.box.NewBrowser().Do("OPTIONS", path, nil, "Origin", "https://evil.example", "Access-Control-Request-Method", "GET")
 			if isPage := name == "files" || name == "static"; !isPage && r.Header.Get("Access-Control-Allow-Credentials") != "" {
 				t.Errorf("the bucket answers a preflight for %s", path)
 			}
