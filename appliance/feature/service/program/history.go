@@ -137,7 +137,7 @@ func (m *Manager) OpenData(ctx context.Context, user ident.AccountID, name, when
 	info, err := find(ctx, store, when)
 	if err != nil {
 		return nil, time.Time{}, explainSnapshotError(err)
-	} else if !m.cfg.HasRoom(0) {
+	} else if !m.cfg.HasRoom(int64(s.Program.DiskMiB) << 20) { // WriteTar collects the snapshot in a file
 		return nil, time.Time{}, explainSnapshotError(syscall.ENOSPC)
 	}
 	end, err := m.beginTransfer(user)
