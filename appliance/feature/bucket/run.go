@@ -20,11 +20,12 @@ type Run struct {
 }
 
 // PublishRun stores the key of a run in the service's bucket, so that every box accepts it for as
-// long as the run holds the lease. Repeating the call for the same run writes nothing.
+// long as the run holds the lease. Repeating the call writes nothing, unless the run has a new
+// secret because it continues after a power cut.
 func (b Buckets) PublishRun(ctx context.Context, run Run) error {
 	sp := b.node.Space(run.Key.Bucket)
 	stored, err := sp.GetObject(ctx, catalog.RunKeyName, raftnode.LocalRead)
-	if stored.ETag == run.ID || b.node.CircleFormatLevel() < catalog.RunKeyMinFormatLevel {
+	if stored.ETag == run.ID && string(stored.Metadata["secret"]) == run.Key.Secret || b.node.CircleFormatLevel() < catalog.RunKeyMinFormatLevel {
 		return nil
 	} else if err != nil && !errors.Is(err, catalog.ErrNotFound) {
 		return err

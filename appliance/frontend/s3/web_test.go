@@ -295,5 +295,8 @@ func TestRunKey_OutlivesTheOwnerButNotATheft(t *testing.T) {
 		run.expect("403 stolen", "GET /notes/a", "")
 		run = run.startRun("second", notes)
 		run.expect("200 egg$", "GET /notes/a", "")
+		run.key.Secret = "after a power cut"
+		must(t, run.box.Buckets().PublishRun(t.Context(), s3.Run{ID: "second", Key: run.key}))
+		run.expect("200 egg$", "GET /notes/a", "")
 	})
 }
