@@ -22,8 +22,10 @@ import (
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/eventlog"
+	"redhen/appliance/health/facts"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/testtier/testkit"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // programEnv is a circle of two houses whose boxes have amd64 processors and 2 GiB of memory. Anna
@@ -136,6 +138,20 @@ func TestProgramPages_InstallOperateAndGoBack(t *testing.T) {
 				t.Errorf("the circle's log lacks %q", want)
 			}
 		}
+	})
+}
+
+func TestProgramPages_RefuseADownloadThatCouldFillTheDisk(t *testing.T) {
+	withProgramCircle(t, func(t *testing.T, e programEnv) {
+		anna := mustAccountID(t, e.mill, "anna")
+		h := createHostedRecords(t, e.mill, anna, "notes")
+		must(t, h.edit(e.mill, func(p *circlestate.Program) { p.DiskMiB = 1024 }))
+		must(t, h.saveSnapshot(h.store(e.mill), "data"))
+		e.anna.Get("/services/notes/data").WantStatus(200)
+		e.mill.Stop()
+		e.mill.FreeSpace = func() (int64, error) { return facts.DiskReserveBytes + 512<<20, nil }
+		e.mill.Start()
+		e.mill.LoggedInBrowser("anna").Get("/services/notes/data").WantText("@program.error.no-room")
 	})
 }
 
