@@ -88,7 +88,7 @@ func (s schemas) reference(t reflect.Type, inRequest bool) object {
 }
 
 // newFields are always sent, but are not required, because the previous release lacks them.
-var newFields = []string{"BoxQuota.reserve"}
+var newFields = []string{"BoxQuota.reserve", "Overview.client_type"}
 
 // addFields adds the fields of a struct to its schema.
 func (s schemas) addFields(schema object, t reflect.Type, inRequest bool) {
