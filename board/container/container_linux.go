@@ -21,7 +21,6 @@ import (
 
 const (
 	startTimeout = 2 * time.Minute
-	execTimeout  = time.Hour
 	killedCode   = 128 + int(syscall.SIGKILL)
 )
 
@@ -182,11 +181,9 @@ func (c *Container) Thaw() error {
 }
 
 // Exec runs a command in the container, with the program's user, environment and limits, and returns
-// its exit code. It kills the command when ctx is done or after an hour. stdin may be nil or
-// block, but output must not block for ever.
+// its exit code. It kills the command when ctx is done. stdin may be nil or block, but output must
+// not block for ever.
 func (c *Container) Exec(ctx context.Context, args []string, stdin io.Reader, output io.Writer) (int, error) {
-	ctx, cancel := context.WithTimeout(ctx, execTimeout)
-	defer cancel()
 	run, err := c.startCommand(ctx, args, stdin, output)
 	if err != nil {
 		return 0, err

@@ -20,7 +20,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"redhen/board/container"
-	"redhen/board/container/containertest"
 )
 
 // answer makes a listener tell each client the address from which it comes.
@@ -89,7 +88,7 @@ func TestNetwork_ReachesOnlyTheInternet(t *testing.T) {
 	for _, a := range append(home, internet, laterHouse, laterNeighbour) {
 		addrs = append(addrs, a+"/32")
 	}
-	router := containertest.NewRouter(t, addrs...)
+	router := newRouter(t, addrs...)
 	router.Run(func() { serve(t); serveUDP(t, internet+":443"); serveUDP(t, "192.168.1.1:443") })
 	serve(t)
 	addAddr(t, "eth0", "198.51.100.2/24")

@@ -26,7 +26,8 @@ func Enter(t *testing.T) bool {
 	hasV1 := err != nil
 	if os.Getenv(childEnvVar) != "" {
 		check(t, unix.Mount("proc", "/proc", "proc", 0, ""), unix.Mount("tmpfs", "/run", "tmpfs", 0, "mode=755"))
-		if setUpLink(t, "lo"); hasV1 {
+		check(t, netlink.LinkSetUp(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Name: "lo"}}))
+		if hasV1 {
 			mountCgroupV1(t)
 		}
 		t.Cleanup(func() { check(t, container.CleanUp()) })
@@ -70,51 +71,6 @@ func ProgramDir(t *testing.T) string {
 		check(t, lookErr, err, os.WriteFile(filepath.Join(dir, name), program, 0o755))
 	}
 	return dir
-}
-
-// Router is a network namespace that plays the home router, and every host at home and on the
-// internet. It has no way out.
-type Router struct{ calls chan func() }
-
-// NewRouter connects the test's namespace, as 192.168.1.2 on eth0, to a router at 192.168.1.1 on
-// lan0. The router also answers at further addresses, which are in CIDR notation.
-func NewRouter(t *testing.T, addrs ...string) *Router {
-	r := &Router{make(chan func())}
-	go func() { // ends with the child process
-		runtime.LockOSThread()
-		for call := range r.calls {
-			call()
-		}
-	}()
-	var err error
-	var thread int
-	r.Run(func() { thread, err = unix.Gettid(), unix.Unshare(unix.CLONE_NEWNET) })
-	veth := netlink.NewVeth(netlink.NewLinkAttrs())
-	veth.Name, veth.PeerName, veth.PeerNamespace = "eth0", "lan0", netlink.NsPid(thread)
-	check(t, err)
-	check(t, netlink.LinkAdd(veth))
-	r.Run(func() { setUpLink(t, "lo"); setUpLink(t, "lan0", append(addrs, "192.168.1.1/24")...) })
-	setUpLink(t, "eth0", "192.168.1.2/24")
-	check(t, netlink.RouteAdd(&netlink.Route{Gw: []byte{192, 168, 1, 1}}))
-	return r
-}
-
-// Run calls f in the router's namespace. Sockets that f opens stay there.
-func (r *Router) Run(f func()) {
-	done := make(chan struct{})
-	r.calls <- func() { defer close(done); f() }
-	<-done
-}
-
-func setUpLink(t *testing.T, name string, addrs ...string) {
-	link, err := netlink.LinkByName(name)
-	check(t, err)
-	for _, text := range addrs {
-		addr, err := netlink.ParseAddr(text)
-		check(t, err)
-		check(t, netlink.AddrAdd(link, addr))
-	}
-	check(t, netlink.LinkSetUp(link))
 }
 
 func check(t *testing.T, errs ...error) {

@@ -33,7 +33,9 @@ func Import(ctx context.Context, store Store, content io.Reader, tempDir string,
 	if err != nil {
 		return Info{}, err
 	}
-	return s.saveAndClose(ctx, store)
+	defer s.Close()
+	err = s.Save(ctx, store, nil)
+	return s.Info(), err
 }
 
 // Receive reads a tar archive and finds the image in it. The archive is an OCI image layout or the

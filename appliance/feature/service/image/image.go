@@ -14,8 +14,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
-	"iter"
 	"maps"
 	"net/netip"
 	"slices"
@@ -44,13 +42,8 @@ const (
 	pendingPrefix = "image/pending/"
 )
 
-// Store holds the objects of one service. [objects.Store] implements it.
-type Store interface {
-	Put(ctx context.Context, name string, content io.Reader, meta []byte) error
-	Open(ctx context.Context, name string) (io.ReadCloser, error)
-	List(ctx context.Context, prefix, after string) iter.Seq2[objects.Entry, error]
-	Delete(ctx context.Context, names ...string) error
-}
+// Store holds the objects of one service.
+type Store = objects.Store
 
 // Options configures [Resolve] and [Receive]. The zero value is valid.
 type Options struct {
@@ -191,8 +184,5 @@ func Prune(ctx context.Context, store Store, keep []string) error {
 			delete(unusedBlobs, blobName(blob.Digest))
 		}
 	}
-	if unused := append(unusedRecords, slices.Sorted(maps.Keys(unusedBlobs))...); len(unused) > 0 {
-		return store.Delete(ctx, unused...)
-	}
-	return nil
+	return store.Delete(ctx, append(unusedRecords, slices.Sorted(maps.Keys(unusedBlobs))...)...)
 }

@@ -57,6 +57,16 @@ func names(store Store, prefix string) (list []string) {
 	return list
 }
 
+func pull(t *testing.T, store Store, reference string, o Options) (Info, error) {
+	s, err := Resolve(t.Context(), reference, o)
+	if err != nil {
+		return Info{}, err
+	}
+	defer s.Close()
+	err = s.Save(t.Context(), store, nil)
+	return s.Info(), err
+}
+
 func importBytes(t testing.TB, store Store, archive []byte, o Options) (Info, error) {
 	return Import(t.Context(), store, bytes.NewReader(archive), t.TempDir(), o)
 }
@@ -107,11 +117,11 @@ func TestPull_StoresBothArchitecturesAndFetchesEachLayerOnce(t *testing.T) {
 	if loaded, err := Load(t.Context(), store, info.Digest); err != nil || !cmp.Equal(loaded, info) {
 		t.Errorf("Load = %+v, %v", loaded, err)
 	}
-	if again, err := Pull(t.Context(), store, r.URL+"/wiki@"+info.Digest, o); err != nil || again.Digest != info.Digest {
+	if again, err := pull(t, store, r.URL+"/wiki@"+info.Digest, o); err != nil || again.Digest != info.Digest {
 		t.Errorf("Pull by digest = %+v, %v", again, err)
 	}
 	blobRequests.Store(0)
-	if _, err := Pull(t.Context(), store, r.Push(t, "wiki:2", build(t, "amd64", "base", "new")), o); err != nil || blobRequests.Load() != 3 {
+	if _, err := pull(t, store, r.Push(t, "wiki:2", build(t, "amd64", "base", "new")), o); err != nil || blobRequests.Load() != 3 {
 		t.Errorf("Pull: %v, after %d requests; want two for the configuration and one for the new layer", err, blobRequests.Load())
 	}
 }
@@ -147,7 +157,7 @@ func TestPull_ExplainsFailuresAndKeepsNoImage(t *testing.T) {
 			})
 		})
 		store := objectstest.New()
-		_, err := Pull(t.Context(), store, r.Push(t, "wiki:1", image), keeper)
+		_, err := pull(t, store, r.Push(t, "wiki:1", image), keeper)
 		wantMessage(t, err, c.want)
 		if left := append(names(store, recordPrefix), names(store, blobName(layerDigest))...); len(left) > 0 {
 			t.Errorf("%s: the store has %q", c.want, left)
@@ -157,16 +167,16 @@ func TestPull_ExplainsFailuresAndKeepsNoImage(t *testing.T) {
 
 func TestPull_RefusesBeforeStoring(t *testing.T) {
 	r, store := imagetest.NewRegistry(t, nil), objectstest.New()
-	_, err := Pull(t.Context(), store, r.Push(t, "mainframe:1", build(t, "s390x", "a")), keeper)
+	_, err := pull(t, store, r.Push(t, "mainframe:1", build(t, "s390x", "a")), keeper)
 	wantMessage(t, err, "image.processor")
 	ref := r.Push(t, "wiki:1", build(t, "arm64", "a"))
-	_, err = Pull(t.Context(), store, ref, Options{AllowsLocalRegistry: true, MaxBytes: 100})
+	_, err = pull(t, store, ref, Options{AllowsLocalRegistry: true, MaxBytes: 100})
 	wantMessage(t, err, "image.too-large")
 	_, err = importBytes(t, store, imagetest.Archive(t, build(t, "arm64", "a")), Options{HasRoom: func(int64) bool { return false }})
 	wantMessage(t, err, "image.no-room")
 	secure := httptest.NewTLSServer(r.Handler)
 	defer secure.Close()
-	_, err = Pull(t.Context(), store, secure.URL+"/wiki:1", keeper)
+	_, err = pull(t, store, secure.URL+"/wiki:1", keeper)
 	wantMessage(t, err, "image.certificate")
 	if left := names(store, ""); len(left) > 0 {
 		t.Errorf("the store has %q", left)
@@ -194,13 +204,13 @@ func TestPull_LogsInAndResumes(t *testing.T) {
 		})
 	})
 	ref, o := r.Push(t, "wiki:1", build(t, "amd64", "a")), keeper
-	_, err := Pull(t.Context(), objectstest.New(), ref, o)
+	_, err := pull(t, objectstest.New(), ref, o)
 	wantMessage(t, err, "image.login")
 	o.Login = Login{"ada", "wrong"}
-	_, err = Pull(t.Context(), objectstest.New(), ref, o)
+	_, err = pull(t, objectstest.New(), ref, o)
 	wantMessage(t, err, "image.login.refused")
 	o.Login.Password = "secret"
-	if _, err := Pull(t.Context(), objectstest.New(), ref, o); err != nil || !isCut.Load() {
+	if _, err := pull(t, objectstest.New(), ref, o); err != nil || !isCut.Load() {
 		t.Error(err)
 	}
 }
@@ -212,7 +222,7 @@ func TestPull_StaysOutOfTheHomeNetwork(t *testing.T) {
 	homePort := netip.MustParseAddrPort(home.Listener.Addr().String()).Port()
 	byName := fmt.Sprint("http://localhost:", homePort)
 	for _, ref := range []string{home.URL, byName} {
-		_, err := Pull(t.Context(), objectstest.New(), ref+"/wiki:1", Options{})
+		_, err := pull(t, objectstest.New(), ref+"/wiki:1", Options{})
 		wantMessage(t, err, "image.local")
 	}
 	// The other test servers stand for registries on the internet, which even a keeper cannot trust.
@@ -226,9 +236,9 @@ func TestPull_StaysOutOfTheHomeNetwork(t *testing.T) {
 	} {
 		outside := httptest.NewServer(handler)
 		defer outside.Close()
-		_, err := Pull(t.Context(), objectstest.New(), outside.URL+"/wiki:1", o)
+		_, err := pull(t, objectstest.New(), outside.URL+"/wiki:1", o)
 		wantMessage(t, err, "image.local")
-		_, err = Pull(t.Context(), objectstest.New(), outside.Listener.Addr().String()+"/wiki:1", o)
+		_, err = pull(t, objectstest.New(), outside.Listener.Addr().String()+"/wiki:1", o)
 		if !errors.Is(err, errPlainHTTP) {
 			t.Errorf("without http:// in the reference: %v", err)
 		}

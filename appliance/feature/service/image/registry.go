@@ -66,15 +66,6 @@ func CleanReference(text string) (string, error) {
 	return ref, nil
 }
 
-// Pull is [Resolve] followed by [Source.Save].
-func Pull(ctx context.Context, store Store, reference string, o Options) (Info, error) {
-	s, err := Resolve(ctx, reference, o)
-	if err != nil {
-		return Info{}, err
-	}
-	return s.saveAndClose(ctx, store)
-}
-
 // Resolve finds an image in its registry, without fetching its layers. It accepts what
 // [CleanReference] accepts.
 func Resolve(ctx context.Context, reference string, o Options) (*Source, error) {

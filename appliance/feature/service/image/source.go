@@ -216,12 +216,6 @@ func (s *Source) Save(ctx context.Context, store Store, progress func(done, tota
 	return s.image.write(ctx, store, recordName(s.digest))
 }
 
-func (s *Source) saveAndClose(ctx context.Context, store Store) (Info, error) {
-	defer s.Close()
-	err := s.Save(ctx, store, nil)
-	return s.Info(), err
-}
-
 func (s *Source) copyBlobs(ctx context.Context, store Store, report func(int64)) error {
 	isStored := map[string]bool{}
 	for e, err := range store.List(ctx, blobPrefix, "") {

@@ -146,10 +146,5 @@ func deleteObjects(ctx context.Context, store Store, prefix string, first, last 
 		}
 		names = append(names, o.name())
 	}
-	for batch := range slices.Chunk(names, 500) {
-		if err := store.Delete(ctx, batch...); err != nil {
-			return err
-		}
-	}
-	return nil
+	return store.Delete(ctx, names...)
 }

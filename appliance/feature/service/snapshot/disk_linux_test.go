@@ -60,8 +60,17 @@ func mountDisk(t testing.TB, image string) *disk {
 // newBox returns a box on the disk that really calls syncfs.
 func (d *disk) newBox(store *memoryStore) *box {
 	b := newBox(d.t, store)
-	b.dir.Path, b.dir.Sync = filepath.Join(d.path, "volumes"), nil
+	b.dir.Path, b.dir.Sync = filepath.Join(d.path, "volumes"), d.sync
 	return b.restart()
+}
+
+func (d *disk) sync() error {
+	f, err := os.Open(d.path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return unix.Syncfs(int(f.Fd()))
 }
 
 func (d *disk) device() string {
@@ -78,10 +87,10 @@ func (d *disk) written() (requests, size int64) {
 
 // bytesWrittenBy returns how much do writes to the disk of b.
 func (d *disk) bytesWrittenBy(b *box, do func()) int64 {
-	testkit.Must(d.t, b.dir.sync())
+	testkit.Must(d.t, b.dir.Sync())
 	_, before := d.written()
 	do()
-	testkit.Must(d.t, b.dir.sync())
+	testkit.Must(d.t, b.dir.Sync())
 	_, after := d.written()
 	return after - before
 }
@@ -152,7 +161,7 @@ func TestCatchUp_SurvivesPowerCuts(t *testing.T) {
 			}
 			holder.save()
 		}
-		store.onOpen = func() { testkit.Must(t, Dir{Path: d.path}.sync()); cutPower() }
+		store.onOpen = func() { testkit.Must(t, d.sync()); cutPower() }
 		standby.catchUp()
 		store.onOpen = nil
 		cutPower()

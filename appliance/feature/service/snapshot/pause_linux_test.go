@@ -53,10 +53,9 @@ func (d *disk) slowDown(b *box) {
 		"throttle.read_bps_device":  fmt.Sprint(d.device(), " ", int(cardReadBytes)),
 		"throttle.read_iops_device": fmt.Sprint(d.device(), " ", cardReadRequests),
 	})
-	fast := Dir{Path: b.dir.Path}
 	b.dir.Sync = func() error {
 		requests, size := d.written()
-		err := fast.sync()
+		err := d.sync()
 		allRequests, allSize := d.written()
 		seconds := float64(allRequests-requests)/cardWriteRequests + float64(allSize-size)/cardWriteBytes
 		time.Sleep(time.Duration(seconds * float64(time.Second)))
@@ -134,7 +133,7 @@ func BenchmarkPause(b *testing.B) {
 			pause += holder.save().Pause
 			b.StopTimer()
 			b.ReportMetric(pause.Seconds(), "pause-s")
-			holder.onFreeze, holder.dir.Sync = nil, nil
+			holder.onFreeze, holder.dir.Sync = nil, d.sync
 		})
 	}
 }

@@ -92,18 +92,6 @@ func (r *Replica) setState(s state) error {
 	return err
 }
 
-func (d Dir) sync() error {
-	if d.Sync != nil {
-		return d.Sync()
-	}
-	f, err := os.Open(d.Path)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	return syncFileSystem(int(f.Fd()))
-}
-
 // CatchUp makes the directory equal to the newest snapshot. If the program last ran here and no
 // other box has saved since, it keeps the unsaved changes instead; otherwise it sets them aside. It
 // reads one listing if nothing is new, and changes nothing if an object is unreadable. The program
@@ -185,7 +173,7 @@ func (r *Replica) applyChain(ctx context.Context, chain []object) error {
 }
 
 func (r *Replica) markClean(id uint64) error {
-	if err := r.dir.sync(); err != nil {
+	if err := r.dir.Sync(); err != nil {
 		return err
 	}
 	return r.setState(state{IsValid: true, ID: id})

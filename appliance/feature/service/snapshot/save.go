@@ -233,7 +233,7 @@ func (r *Replica) readDirectory(ctx context.Context, pauser *Pauser, captures []
 // whileFrozen calls do while nothing changes the directory. The first sync shortens the second,
 // which write-protects mapped pages: only then does the next write through mmap change the ctime.
 func (r *Replica) whileFrozen(ctx context.Context, pauser *Pauser, result *Result, do func() error) (err error) {
-	if err := cmp.Or(r.dir.sync(), ctx.Err()); err != nil {
+	if err := cmp.Or(r.dir.Sync(), ctx.Err()); err != nil {
 		return err
 	}
 	if pauser == nil {
@@ -248,7 +248,7 @@ func (r *Replica) whileFrozen(ctx context.Context, pauser *Pauser, result *Resul
 		return fmt.Errorf("freeze program: %w", err)
 	}
 	defer func(frozen time.Time) { time.Sleep(clockTick - time.Since(frozen)) }(time.Now())
-	if err := r.dir.sync(); err != nil {
+	if err := r.dir.Sync(); err != nil {
 		return err
 	}
 	return do()

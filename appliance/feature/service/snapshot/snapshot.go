@@ -38,7 +38,7 @@ type Dir struct {
 	// SpoolDir holds large deltas until they are stored. It must lie outside the program's disk.
 	// Empty means the system's directory for temporary files.
 	SpoolDir string
-	// Sync flushes the file system of Path. Nil means syncfs.
+	// Sync flushes the file system of Path, as syncfs(2) does.
 	Sync func() error
 }
 

@@ -26,8 +26,6 @@ func openRegular(dir int, name string, inode uint64) (*os.File, error) {
 	return os.OpenFile("/proc/self/fd/"+strconv.Itoa(fd), fileFlags, 0)
 }
 
-func syncFileSystem(fd int) error { return unix.Syncfs(fd) }
-
 func punchHole(f *os.File, offset, length int64) error {
 	return unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, offset, length)
 }

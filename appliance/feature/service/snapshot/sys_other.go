@@ -22,8 +22,6 @@ func openRegular(dir int, name string, inode uint64) (*os.File, error) {
 	return os.NewFile(uintptr(fd), name), err
 }
 
-func syncFileSystem(int) error { return unix.Sync() }
-
 func punchHole(f *os.File, offset, length int64) error {
 	_, err := f.WriteAt(make([]byte, length), offset)
 	return err

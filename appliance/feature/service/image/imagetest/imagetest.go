@@ -22,6 +22,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
+
+	"redhen/provision/testtier/testkit"
 )
 
 // Config is the configuration of an image: Entrypoint, Cmd, Env, ExposedPorts, Volumes and so on.
@@ -36,24 +38,17 @@ type Entry struct {
 	Content string
 }
 
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // Layer returns a tar archive of the entries.
 func Layer(t testing.TB, entries ...Entry) []byte {
 	var b bytes.Buffer
 	w := tar.NewWriter(&b)
 	for _, e := range entries {
 		e.Size, e.Mode = int64(len(e.Content)), cmp.Or(e.Mode, 0o755)
-		check(t, w.WriteHeader(&e.Header))
+		testkit.Must(t, w.WriteHeader(&e.Header))
 		_, err := io.WriteString(w, e.Content)
-		check(t, err)
+		testkit.Must(t, err)
 	}
-	check(t, w.Close())
+	testkit.Must(t, w.Close())
 	return b.Bytes()
 }
 
@@ -70,20 +65,20 @@ func Files(t testing.TB, files map[string]string) []byte {
 func Dir(t testing.TB, dir string) []byte {
 	var b bytes.Buffer
 	w := tar.NewWriter(&b)
-	check(t, w.AddFS(os.DirFS(dir)))
-	check(t, w.Close())
+	testkit.Must(t, w.AddFS(os.DirFS(dir)))
+	testkit.Must(t, w.Close())
 	return b.Bytes()
 }
 
 // New returns a Linux image for an architecture such as "arm64".
 func New(t testing.TB, arch string, config Config, layers ...[]byte) Image {
 	image, err := mutate.ConfigFile(empty.Image, &v1.ConfigFile{OS: "linux", Architecture: arch, Config: config, RootFS: v1.RootFS{Type: "layers"}})
-	check(t, err)
+	testkit.Must(t, err)
 	for _, content := range layers {
 		layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(content)), nil })
-		check(t, err)
+		testkit.Must(t, err)
 		image, err = mutate.AppendLayers(image, layer)
-		check(t, err)
+		testkit.Must(t, err)
 	}
 	return image
 }
@@ -93,11 +88,11 @@ func Archive(t testing.TB, images ...Image) []byte {
 	tagged := map[name.Reference]v1.Image{}
 	for i, image := range images {
 		tag, err := name.NewTag("test:v" + strings.Repeat("1", i+1))
-		check(t, err)
+		testkit.Must(t, err)
 		tagged[tag] = image
 	}
 	var b bytes.Buffer
-	check(t, tarball.MultiRefWrite(tagged, &b))
+	testkit.Must(t, tarball.MultiRefWrite(tagged, &b))
 	return b.Bytes()
 }
 
@@ -138,11 +133,11 @@ func (r *Registry) Push(t testing.TB, nameAndTag string, images ...Image) string
 	var index v1.ImageIndex = empty.Index
 	for _, image := range images {
 		config, err := image.ConfigFile()
-		check(t, err)
+		testkit.Must(t, err)
 		index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: image, Descriptor: v1.Descriptor{Platform: config.Platform()}})
 	}
 	ref, err := name.ParseReference(r.Listener.Addr().String() + "/" + nameAndTag)
-	check(t, err)
-	check(t, remote.WriteIndex(ref, index, remote.WithTransport(r)))
+	testkit.Must(t, err)
+	testkit.Must(t, remote.WriteIndex(ref, index, remote.WithTransport(r)))
 	return ref.String()
 }
