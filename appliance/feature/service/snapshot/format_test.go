@@ -45,7 +45,7 @@ func applyUntrusted(t *testing.T, records []byte, isCompressed bool) error {
 		), records...))
 	}
 	store.objects[deltaName(1)] = storedObject{body: records, meta: wire.MustMarshal(metadata{ID: 1})}
-	// A full archive of a huge sparse file would take too long.
+	// An archive may spell out gigabytes of holes.
 	WriteTar(t.Context(), store, 1, standby.dir.SpoolDir, &limitedWriter{1 << 20})
 	err := standby.CatchUp(t.Context())
 	outside.wantContent(want)
