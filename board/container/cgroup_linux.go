@@ -138,9 +138,7 @@ func (g cgroup) hasRunOutOfMemory() bool {
 	if hasCgroupV2() {
 		return !strings.Contains(readText(g.path("memory.events"))+"\n", "oom_kill 0\n")
 	}
-	peak, _ := strconv.ParseInt(readText(g.path("memory.max_usage_in_bytes")), 10, 64)
-	limit, _ := strconv.ParseInt(readText(g.path("memory.limit_in_bytes")), 10, 64)
-	return peak > limit/10*9
+	return readNumber(g.path("memory.max_usage_in_bytes")) > readNumber(g.path("memory.limit_in_bytes"))/10*9
 }
 
 // remove kills all processes and removes the cgroup, if it exists.

@@ -14,3 +14,6 @@ func (n *Network) LinkName() string { return n.link }
 
 // Run calls f in the network namespace of the program.
 func (n *Network) Run(f func() error) error { return n.program.run(f) }
+
+// ConnectionLimit lets a test lower the limit, which a network namespace cannot do in the kernel.
+var ConnectionLimit = &connectionLimit

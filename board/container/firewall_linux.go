@@ -55,11 +55,21 @@ func (n *Network) blockedPrefixes() ([]netip.Prefix, error) {
 	return slices.Compact(blocked), err
 }
 
+// connectionLimit returns how full the kernel's connection table may be for programs to connect. The
+// box needs the rest, because a full table drops its own new connections. Tests replace the function.
+var connectionLimit = func() int64 { return readNumber("/proc/sys/net/netfilter/nf_conntrack_max") / 2 }
+
+// isConnectionTableFull is polled, because the Pi's kernel lacks the "ct count" match.
+func isConnectionTableFull() bool {
+	return readNumber("/proc/sys/net/netfilter/nf_conntrack_count") > connectionLimit()
+}
+
 // rule is a sequence of matches and actions.
 type rule = []expr.Any
 
-// writeRules sets the firewall of one network, in one transaction.
-func writeRules(link string, addr netip.Addr, blocked []netip.Prefix) error {
+// writeRules sets the firewall of one network, in one transaction. If isFull is set, the program
+// keeps its connections but gets no new ones.
+func writeRules(link string, addr netip.Addr, blocked []netip.Prefix, isFull bool) error {
 	const sourceOffset, destinationOffset = 12, 16
 	const sourcePortOffset, destinationPortOffset, smtpPort = 0, 2, 25
 	from, to := matchInterface(expr.MetaKeyIIFNAME, link+"\x00"), matchInterface(expr.MetaKeyOIFNAME, link+"\x00")
@@ -88,6 +98,9 @@ func writeRules(link string, addr netip.Addr, blocked []netip.Prefix) error {
 	}
 	t.add(isTCP, matchPort(destinationPortOffset, expr.CmpOpEq, smtpPort), refuse)
 	t.add(isKnown, accept)
+	if isFull {
+		t.add(refuse)
+	}
 	t.add(matchPort(sourcePortOffset, expr.CmpOpLt, firstSourcePort), refuse)
 	t.add(matchState(expr.CtStateBitINVALID), drop)
 	// The connection tables of the box and of the home router are small.

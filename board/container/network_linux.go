@@ -77,9 +77,10 @@ func (n *Network) setUp(key string) (err error) {
 		return err
 	}
 	n.blocked.Store(&blocked)
+	isFull := isConnectionTableFull()
 	for _, step := range []func() error{
 		func() error { return os.WriteFile(networkMarker(key), nil, 0o600) },
-		func() error { return writeRules(n.link, n.addr, blocked) }, enableForwarding,
+		func() error { return writeRules(n.link, n.addr, blocked, isFull) }, enableForwarding,
 		func() error { return n.addLink(n.link, "eth0") },
 		func() error { return n.gateway.run(n.setUpGateway) },
 		func() error { return n.program.run(n.setUpProgram) },
@@ -89,7 +90,7 @@ func (n *Network) setUp(key string) (err error) {
 			return err
 		}
 	}
-	n.tasks.Go(func() { n.followAddressChanges(blocked) })
+	n.tasks.Go(func() { n.followChanges(blocked, isFull) })
 	return nil
 }
 
@@ -142,9 +143,9 @@ func configureLink(name string, addr netip.Addr, routes ...netlink.Route) error 
 
 func hostNet(a netip.Addr) *net.IPNet { return netlink.NewIPNet(a.AsSlice()) }
 
-// followAddressChanges updates the firewall when the box or the house gets another address. If it
-// cannot, the program has no internet access until it can.
-func (n *Network) followAddressChanges(applied []netip.Prefix) {
+// followChanges updates the firewall when the box or the house gets another address, and when the
+// connection table fills or empties. If it cannot, the program has no internet access until it can.
+func (n *Network) followChanges(applied []netip.Prefix, wasFull bool) {
 	forwarding := "/proc/sys/net/ipv4/conf/" + n.link + "/forwarding"
 	for tick := time.Tick(time.Second); ; {
 		select {
@@ -153,14 +154,15 @@ func (n *Network) followAddressChanges(applied []netip.Prefix) {
 		case <-tick:
 		}
 		blocked, err := n.blockedPrefixes()
-		if err != nil || slices.Equal(blocked, applied) {
+		isFull := isConnectionTableFull()
+		if err != nil || slices.Equal(blocked, applied) && isFull == wasFull {
 			continue // a change has interrupted the listing, or nothing has changed
 		}
 		n.blocked.Store(&blocked)
-		if applied = nil; writeRules(n.link, n.addr, blocked) != nil {
+		if applied = nil; writeRules(n.link, n.addr, blocked, isFull) != nil {
 			writeText(forwarding, "0") // fails only if the interface is gone
 		} else if writeText(forwarding, "1") == nil {
-			applied = blocked
+			applied, wasFull = blocked, isFull
 		}
 	}
 }

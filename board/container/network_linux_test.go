@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"os"
 	"runtime"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -172,6 +173,44 @@ func TestNetwork_ReachesOnlyTheInternet(t *testing.T) {
 	removeFilters(t)
 	wantAll(append(forbidden, later...), "^ok ")
 	waitUntil(t, "the home network gets through", func() bool { program, routed := fromHome(); return program && routed })
+}
+
+func TestNetwork_LeavesRoomInTheConnectionTable(t *testing.T) {
+	if !enter(t) {
+		return
+	}
+	const server = "203.0.113.1:443"
+	newRouter(t, "203.0.113.1/32").Run(func() { serve(t); serveUDP(t, server) })
+	var limit atomic.Int64
+	limit.Store(10)
+	kernelLimit := *container.ConnectionLimit
+	*container.ConnectionLimit = limit.Load
+	s := newService(t, newRuntime(t, newConfig(t)), "a", container.NetworkConfig{})
+	dial := func(network string) (conn net.Conn, err error) {
+		err = s.Network.Run(func() error { conn, err = net.DialTimeout(network, server, patience); return err })
+		return conn, err
+	}
+	canConnect := func() bool {
+		conn, err := dial("tcp")
+		return err == nil && conn.Close() == nil
+	}
+	open, err := dial("udp")
+	check(t, err)
+	defer open.Close()
+	exchange := func() {
+		_, writeErr := open.Write([]byte("?"))
+		check(t, writeErr, open.SetReadDeadline(time.Now().Add(patience)))
+		_, err := open.Read(make([]byte, 100))
+		check(t, err)
+	}
+	exchange()
+	waitUntil(t, "new connections are refused", func() bool { exchange(); return !canConnect() })
+	exchange()
+	if count, _ := strconv.Atoi(read("/proc/sys/net/netfilter/nf_conntrack_count")); count <= 10 {
+		t.Errorf("the program is refused with only %d connections", count)
+	}
+	limit.Store(kernelLimit())
+	waitUntil(t, "the program connects again", canConnect)
 }
 
 // newFarHost connects a second network to the box, and returns the address of a server in it.

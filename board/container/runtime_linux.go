@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -190,6 +191,12 @@ func subdirectories(dir string) (names []string) {
 func readText(path string) string {
 	b, _ := os.ReadFile(path)
 	return strings.TrimSpace(string(b))
+}
+
+// readNumber returns the number in a file, or zero if there is none.
+func readNumber(path string) int64 {
+	n, _ := strconv.ParseInt(readText(path), 10, 64)
+	return n
 }
 
 // writeText writes to an existing file, such as a setting of the kernel.
