@@ -49,6 +49,8 @@ const (
 	readHeaderTimeout     = 15 * time.Second
 	httpIdleTimeout       = 2 * time.Minute
 	maxRequestHeaderBytes = 64 << 10
+	maxHTTPConns          = 2048
+	maxHTTP2Streams       = 100             // a browser queues further requests, which would exceed its share
 	shutdownGracePeriod   = 5 * time.Second // how long requests in progress may run after a stop
 
 	// codelessClaimDuration is how long after startup someone on the local network can become the

@@ -139,7 +139,7 @@ func (m *machine) serveWithHeaderLimit(ctx context.Context, l net.Listener, h ht
 	defer cancel() // cancels requests that outlast shutdownGracePeriod
 	srv := &http.Server{
 		Handler:           stall.Handler(drain.Handler(m.memoryBudget.Handler(m.detectProxy(identifyVisitor(h))))),
-		HTTP2:             &http.HTTP2Config{WriteByteTimeout: stall.Timeout},
+		HTTP2:             &http.HTTP2Config{WriteByteTimeout: stall.Timeout, MaxConcurrentStreams: maxHTTP2Streams},
 		ReadHeaderTimeout: readHeaderTimeout,
 		IdleTimeout:       httpIdleTimeout,
 		MaxHeaderBytes:    headerLimit,
@@ -149,6 +149,9 @@ func (m *machine) serveWithHeaderLimit(ctx context.Context, l net.Listener, h ht
 	}
 	if _, isSocket := l.Addr().(*net.UnixAddr); isSocket { // a local command may pause, as in a pager
 		srv.Handler = drain.Handler(m.memoryBudget.Handler(m.detectProxy(h)))
+	}
+	if l == m.httpListener { // the ingress proxies limit the connections for HTTPS
+		srv.ConnState = limitConns(maxHTTPConns)
 	}
 	failed := make(chan error, 1)
 	go func() { failed <- srv.Serve(l) }() // returns after Shutdown or Close
@@ -167,6 +170,21 @@ func (m *machine) serveWithHeaderLimit(ctx context.Context, l net.Listener, h ht
 		return fmt.Errorf("serve %s: %w", l.Addr(), err)
 	}
 	return nil
+}
+
+// limitConns returns a hook for [http.Server.ConnState]. It refuses no new connection, because
+// behind a reverse proxy all clients have one address.
+func limitConns(limit int) func(net.Conn, http.ConnState) {
+	var open ingress.ConnSet
+	return func(c net.Conn, state http.ConnState) {
+		switch state {
+		case http.StateNew:
+			from, _ := netip.ParseAddrPort(c.RemoteAddr().String()) // unknown addresses count as one visitor
+			open.Add(c, slots.Network(from.Addr()).String(), limit, 0)
+		case http.StateHijacked, http.StateClosed: // WebSockets and tunnels have their own limits
+			open.Remove(c)
+		}
+	}
 }
 
 // identifyVisitor counts a request towards the shares of its address until it authenticates. Behind

@@ -76,7 +76,7 @@ func (p *Proxy) forward(ctx context.Context, c net.Conn, from netip.AddrPort, h 
 		if p.cfg.OpenStream == nil {
 			continue
 		}
-		release, ok := p.limiter.acquireBoxConn(box, clientOf(from.Addr(), h.serverName, r))
+		release, ok := p.limiter.acquireBoxConn(box, c, clientOf(from.Addr(), h.serverName, r))
 		if !ok {
 			continue
 		}

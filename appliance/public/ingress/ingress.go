@@ -148,7 +148,7 @@ func (p *Proxy) Serve(ctx context.Context, l net.Listener) error {
 			continue
 		}
 		from, _ := netip.ParseAddrPort(c.RemoteAddr().String()) // clients with unparsable addresses share the zero address and its limit
-		release, ok := p.limiter.acquireConn(from.Addr())
+		release, ok := p.limiter.acquireConn(c, from.Addr())
 		if !ok {
 			resetConn(c)
 			continue

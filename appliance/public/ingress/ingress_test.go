@@ -295,7 +295,7 @@ func TestConnLimiter_EnforcesLimits(t *testing.T) {
 	a, b := netip.MustParseAddr("203.0.113.7"), netip.MustParseAddr("2001:db8::1")
 	var releases []func()
 	for i := range 5 {
-		l, ok := c.acquireConn(a)
+		l, ok := c.acquireConn(new(testConn), a)
 		if want := i < 3; ok != want {
 			t.Fatalf("connection %d of one source: %v", i, ok)
 		}
@@ -303,28 +303,28 @@ func TestConnLimiter_EnforcesLimits(t *testing.T) {
 			releases = append(releases, l)
 		}
 	}
-	if _, ok := c.acquireConn(b); !ok {
+	if _, ok := c.acquireConn(new(testConn), b); !ok {
 		t.Error("another source was kept out")
 	}
-	if _, ok := c.acquireConn(netip.MustParseAddr("2001:db8::2")); !ok {
+	if _, ok := c.acquireConn(new(testConn), netip.MustParseAddr("2001:db8::2")); !ok {
 		t.Error("the same /64 was kept out too early")
 	}
 	for _, l := range releases {
 		l()
 	}
-	if _, ok := c.acquireConn(a); !ok {
+	if _, ok := c.acquireConn(new(testConn), a); !ok {
 		t.Error("the source was not forgiven")
 	}
 	for i := range 20 {
-		c.acquireConn(netip.AddrFrom4([4]byte{198, 51, 100, byte(i)}))
+		c.acquireConn(new(testConn), netip.AddrFrom4([4]byte{198, 51, 100, byte(i)}))
 	}
-	if c.openConnCount != 10 {
-		t.Errorf("%d open, want 10", c.openConnCount)
+	if len(c.conns.conns) != 10 {
+		t.Errorf("%d open, want 10", len(c.conns.conns))
 	}
-	if _, ok := c.acquireBoxConn("x", slots.Client{}); !ok {
+	if _, ok := c.acquireBoxConn("x", new(testConn), slots.Client{}); !ok {
 		t.Error("the first to a box was refused")
 	}
-	if _, ok := c.acquireBoxConn("x", slots.Client{}); ok {
+	if _, ok := c.acquireBoxConn("x", new(testConn), slots.Client{}); ok {
 		t.Error("a second to a box that takes one")
 	}
 }
@@ -334,10 +334,10 @@ func TestConnLimiter_ReportsFloodOncePerHour(t *testing.T) {
 	reports := make(chan FloodReport, 10)
 	c := newConnLimiter(Config{Limits: Limits{MaxConns: 1, MaxConnsPerSource: 1}, Now: func() time.Time { return now }, OnConnectionFlood: func(f FloodReport) { reports <- f }})
 	from := netip.MustParseAddr("203.0.113.7")
-	c.acquireConn(from)
+	c.acquireConn(new(testConn), from)
 	flood := func() {
 		for range 3 * floodRefusalThreshold {
-			c.acquireConn(from)
+			c.acquireConn(new(testConn), from)
 		}
 	}
 	flood()
@@ -361,18 +361,18 @@ func TestConnLimiter_BlocksAbusiveSourceTemporarily(t *testing.T) {
 	c := newConnLimiter(Config{Limits: Limits{MaxConns: 9, MaxConnsPerSource: 9}, Now: func() time.Time { return now }})
 	from := netip.MustParseAddr("203.0.113.7")
 	for range maxInvalidConnsPerSource {
-		release, ok := c.acquireConn(from)
+		release, ok := c.acquireConn(new(testConn), from)
 		if !ok {
 			t.Fatal("refused too early")
 		}
 		c.recordInvalidConn(from)
 		release()
 	}
-	if _, ok := c.acquireConn(from); ok {
+	if _, ok := c.acquireConn(new(testConn), from); ok {
 		t.Error("it may go on")
 	}
 	now = now.Add(floodDetectionWindow)
-	if _, ok := c.acquireConn(from); !ok {
+	if _, ok := c.acquireConn(new(testConn), from); !ok {
 		t.Error("it was not forgiven")
 	}
 }

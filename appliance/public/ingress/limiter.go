@@ -1,6 +1,8 @@
 package ingress
 
 import (
+	"io"
+	"math"
 	"net/netip"
 	"sync"
 	"time"
@@ -20,6 +22,7 @@ const (
 	floodDetectionWindow     = time.Minute
 	floodReportInterval      = time.Hour
 	maxInvalidConnsPerSource = 32 // this many within floodDetectionWindow get a client address blocked
+	minLead                  = 2  // see ConnSet.Add; with less, two addresses would displace each other in turn
 )
 
 // connLimiter limits the number of open connections, and temporarily blocks sources that keep
@@ -29,15 +32,20 @@ type connLimiter struct {
 	now               func() time.Time
 	onConnectionFlood func(FloodReport)
 	siteConns         *slots.Pool
+	conns             ConnSet
 
-	mu                 sync.Mutex // guards the fields below
-	openConnCount      int
-	boxConns           map[ident.BoxID]*slots.Pool // only boxes that have authenticated are ever in a route
+	mu                 sync.Mutex                      // guards the fields below
+	boxConns           map[ident.BoxID]*forwardedConns // only boxes that have authenticated are ever in a route
 	stateByPrefix      map[netip.Prefix]*sourceState
 	refusalWindowStart time.Time // when counting of recentRefusalCount began
 	recentRefusalCount int
 	lastFloodReportAt  time.Time // when a flood was last reported
 	totalRefusals      int       // refusals since the proxy started
+}
+
+type forwardedConns struct {
+	all   ConnSet
+	sites *slots.Pool
 }
 
 // sourceState holds the connection counts of one IPv4 address or one IPv6 /64 prefix.
@@ -54,18 +62,18 @@ func newConnLimiter(cfg Config) *connLimiter {
 	}
 	return &connLimiter{
 		limits: cfg.Limits, now: cfg.Now, onConnectionFlood: onFlood, stateByPrefix: map[netip.Prefix]*sourceState{},
-		siteConns: slots.NewPool(cfg.Limits.MaxConns, 0, 0), boxConns: map[ident.BoxID]*slots.Pool{},
+		siteConns: slots.NewPool(cfg.Limits.MaxConns, 0, 0), boxConns: map[ident.BoxID]*forwardedConns{},
 	}
 }
 
 // acquireConn reserves a slot for a new connection from the address, until release is called. It
 // returns false if a limit is reached or the source is blocked.
-func (c *connLimiter) acquireConn(from netip.Addr) (release func(), ok bool) {
+func (c *connLimiter) acquireConn(conn io.Closer, from netip.Addr) (release func(), ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now, p := c.now(), slots.Network(from)
 	s := c.stateByPrefix[p]
-	if c.openConnCount >= c.limits.MaxConns || s != nil && (s.openConnCount >= c.limits.MaxConnsPerSource || s.isBlocked(now)) {
+	if s != nil && (s.openConnCount >= c.limits.MaxConnsPerSource || s.isBlocked(now)) || !c.conns.Add(conn, p.String(), c.limits.MaxConns, minLead) {
 		c.recordRefusal(now)
 		return nil, false
 	}
@@ -74,12 +82,11 @@ func (c *connLimiter) acquireConn(from netip.Addr) (release func(), ok bool) {
 		s = &sourceState{}
 		c.stateByPrefix[p] = s
 	}
-	c.openConnCount++
 	s.openConnCount++
 	return func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.openConnCount--
+		c.conns.Remove(conn)
 		s.openConnCount--
 		if s.openConnCount == 0 && s.invalidConnCount == 0 {
 			delete(c.stateByPrefix, p)
@@ -157,13 +164,23 @@ func (c *connLimiter) acquireSiteConn(client slots.Client) (release func(), ok b
 
 // acquireBoxConn reserves a slot for a connection that is forwarded to a box, until release is
 // called.
-func (c *connLimiter) acquireBoxConn(to ident.BoxID, client slots.Client) (release func(), ok bool) {
+func (c *connLimiter) acquireBoxConn(to ident.BoxID, conn io.Closer, client slots.Client) (release func(), ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.boxConns[to] == nil {
-		c.boxConns[to] = slots.NewPool(c.limits.MaxConnsPerBox, 0, 0)
+		c.boxConns[to] = &forwardedConns{sites: slots.NewPool(c.limits.MaxConnsPerBox, 0, 0)}
 	}
-	return c.boxConns[to].TryAcquire(client)
+	open, lead, leave := c.boxConns[to], minLead, func() {}
+	if client.IsAnonymous {
+		lead = math.MaxInt // the visitor of a site displaces nobody
+		if leave, ok = open.sites.TryAcquire(client); !ok {
+			return nil, false
+		}
+	}
+	if ok = open.all.Add(conn, client.Visitor, c.limits.MaxConnsPerBox, lead); !ok {
+		leave()
+	}
+	return func() { leave(); open.all.Remove(conn) }, ok
 }
 
 // affinityTable remembers which box last served each client address, so that a user's later
