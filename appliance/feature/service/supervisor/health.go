@@ -19,8 +19,8 @@ const (
 	hangTimeout = time.Minute
 	// silenceTimeout is how long it may do so before it no longer counts as listening.
 	silenceTimeout = 30 * time.Second
-	// startTimeout replaces hangTimeout until a restarted program answers. Before its first answer
-	// in a run, a program has unlimited time.
+	// startTimeout replaces hangTimeout until a restarted program answers. It doubles whenever it
+	// is exceeded. Before its first answer in a run or with new settings, a program has unlimited time.
 	startTimeout = 5 * time.Minute
 	// hungStopTimeout is how long a hung program may take to exit before it is killed.
 	hungStopTimeout = 5 * time.Second
@@ -82,9 +82,9 @@ func (s *Supervisor) isListening() bool {
 	return err == nil && conn.Close() == nil
 }
 
-// executeOnce calls Execute, and ends the program if it hangs. hasAnswered says whether the program
-// has answered HTTP in this run.
-func (s *Supervisor) executeOnce(stop, kill context.Context, g Grant, hasAnswered *bool) error {
+// executeOnce calls Execute, and ends the program if it hangs. It updates startLimit, which is the
+// time for the program's first answer, or zero for no limit.
+func (s *Supervisor) executeOnce(stop, kill context.Context, g Grant, startLimit *time.Duration) error {
 	stop, requestStop := context.WithCancelCause(stop)
 	kill, killNow := context.WithCancel(kill)
 	var check sync.WaitGroup
@@ -92,7 +92,7 @@ func (s *Supervisor) executeOnce(stop, kill context.Context, g Grant, hasAnswere
 		m := &monitor{Program: p, onFirstAnswer: s.renewSoon}
 		s.monitor.Store(m)
 		check.Go(func() {
-			if !p.SkipsHealthCheck && m.awaitHang(stop, *hasAnswered) {
+			if !p.SkipsHealthCheck && m.awaitHang(stop, *startLimit) {
 				requestStop(ErrHung)
 				_ = sleep.For(kill, hungStopTimeout) // ends early if the program exits
 				killNow()
@@ -103,18 +103,20 @@ func (s *Supervisor) executeOnce(stop, kill context.Context, g Grant, hasAnswere
 	requestStop(err)
 	killNow()
 	check.Wait()
-	if m := s.monitor.Swap(nil); m != nil && m.hasAnswered.Load() {
-		*hasAnswered = true
-	}
 	if errors.Is(context.Cause(stop), ErrHung) {
-		return ErrHung
+		err, *startLimit = ErrHung, 2**startLimit
+	}
+	if m := s.monitor.Swap(nil); errors.Is(err, ErrRestart) { // an update may migrate the data
+		*startLimit = 0
+	} else if m != nil && m.hasAnswered.Load() {
+		*startLimit = startTimeout
 	}
 	return err
 }
 
 // awaitHang probes the program until it hangs or ctx is done, and reports whether it hangs. A probe
 // waits as long as a busy program needs, so that probes do not pile up in its queue.
-func (m *monitor) awaitHang(ctx context.Context, answeredEarlier bool) bool {
+func (m *monitor) awaitHang(ctx context.Context, startLimit time.Duration) bool {
 	var probes sync.WaitGroup
 	defer probes.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -129,8 +131,8 @@ func (m *monitor) awaitHang(ctx context.Context, answeredEarlier bool) bool {
 		if n := m.reads.Load(); n != reads {
 			reads, silence = n, 0
 		}
-		m.isSilent.Store(silence >= silenceTimeout && (answeredEarlier || m.hasAnswered.Load()))
-		if m.hasAnswered.Load() && silence >= probeInterval+hangTimeout || answeredEarlier && silence >= startTimeout {
+		m.isSilent.Store(silence >= silenceTimeout && (startLimit > 0 || m.hasAnswered.Load()))
+		if m.hasAnswered.Load() && silence >= probeInterval+hangTimeout || startLimit > 0 && silence >= startLimit {
 			return true
 		}
 	}

@@ -47,10 +47,10 @@ func (b *backoff) recordHandOver() { b.failures, b.limit = 0, min(2*b.limit, max
 // keepRunning restarts the program until stop is done. While it waits after too many failures, the
 // renewals of the lease report the last one.
 func (s *Supervisor) keepRunning(stop, kill context.Context, g Grant) {
-	hasAnswered := false
+	var startLimit time.Duration
 	for stop.Err() == nil && kill.Err() == nil {
 		s.Logger.Info("starting the program", "run", g.RunID)
-		err := cmp.Or(s.executeOnce(stop, kill, g, &hasAnswered), errors.New("exit status 0"))
+		err := cmp.Or(s.executeOnce(stop, kill, g, &startLimit), errors.New("exit status 0"))
 		if stop.Err() != nil || kill.Err() != nil || errors.Is(err, ErrRestart) {
 			continue
 		}

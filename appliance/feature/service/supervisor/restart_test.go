@@ -4,10 +4,12 @@ import (
 	"bufio"
 	"context"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"redhen/appliance/feature/service/lease"
@@ -155,6 +157,38 @@ func TestHealthCheck_RestartsHungProgramThenHandsOver(t *testing.T) {
 			b.expectAfter(30*time.Second, "abba")
 			if s := b.agent.Status(); s.Failure != ErrHung.Error() {
 				t.Errorf("status = %+v", s)
+			}
+		})
+	}
+}
+
+func TestHealthCheck_LetsSlowRestartFinish(t *testing.T) {
+	for exit, wantStarts := range map[error]int{ErrRestart: 2, io.EOF: 4} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Hour)
+			defer cancel()
+			starts := 0
+			s := &Supervisor{Logger: slog.New(slog.DiscardHandler), Uptime: uptime}
+			s.Execute = func(stop, _ context.Context, g Grant) error {
+				p, readyAt := &testProgram{ctx: ctx, response: "HTTP/1.0 200 OK\r\n\r\n"}, time.Now()
+				if starts++; starts > 1 {
+					readyAt = readyAt.Add(3 * startTimeout)
+				}
+				g.Started(Program{Dial: func(ctx context.Context) (net.Conn, error) {
+					if time.Now().Before(readyAt) {
+						return nil, errNotStarted
+					}
+					return p.dial(ctx)
+				}})
+				if starts == 1 {
+					time.Sleep(time.Minute)
+					return exit
+				}
+				<-stop.Done()
+				return nil
+			}
+			if s.keepRunning(ctx, ctx, Grant{}); starts != wantStarts {
+				t.Errorf("after %q, the program started %d times, want %d", exit, starts, wantStarts)
 			}
 		})
 	}
