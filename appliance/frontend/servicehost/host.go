@@ -41,8 +41,6 @@ const (
 	MaxForwardedRequests = 64
 
 	maxHeaderBytes = 64 << 10
-	// responseTimeout is how long a program may take to begin a response to a complete request.
-	responseTimeout = 2 * time.Minute
 )
 
 var (
@@ -173,10 +171,12 @@ func (h *Host) serveTunnel(ctx context.Context, runner *connectedRunner, conn *t
 	})
 }
 
+// programTransport waits for a response as long as the visitor does. The health check ends a program
+// that hangs, and with it the waiting requests.
 func programTransport(dial func(context.Context) (net.Conn, error)) http.RoundTripper {
 	return &http.Transport{
 		DialContext:        func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx) },
-		DisableCompression: true, MaxResponseHeaderBytes: maxHeaderBytes, MaxIdleConnsPerHost: 8, ResponseHeaderTimeout: responseTimeout,
+		DisableCompression: true, MaxResponseHeaderBytes: maxHeaderBytes, MaxIdleConnsPerHost: 8,
 		IdleConnTimeout: time.Second, // shorter than that of common servers, so that a POST meets no closing connection
 	}
 }

@@ -125,8 +125,8 @@ func testProgram(name string) http.HandlerFunc {
 			defer conn.Close()
 			io.WriteString(conn, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: "+r.Header.Get("Upgrade")+"\r\n\r\n")
 			io.Copy(conn, conn)
-		case "/hang":
-			<-r.Context().Done()
+		case "/slow":
+			sleep.For(r.Context(), 3*time.Minute)
 		case "/headers":
 			serveHeaders(w, r)
 		case "/stream":
@@ -180,8 +180,8 @@ func TestHost_ProxiesVisitorsOfTwoHouses(t *testing.T) {
 			e.checkOwnHostName(box)
 		}
 		e.checkLinksAreRebased(e.oak.NewBrowser())
-		if got := e.mill.NewBrowser().Get("/~notes/hang"); got.StatusCode != http.StatusServiceUnavailable {
-			t.Errorf("a visitor of a hung program gets status %d", got.StatusCode)
+		if got := e.mill.NewBrowser().Get("/~notes/slow"); got.StatusCode != http.StatusOK {
+			t.Errorf("a long poll gets status %d", got.StatusCode)
 		}
 		for _, isCut := range []bool{true, false} {
 			e.oakMachine.SetUnplugged(isCut)
