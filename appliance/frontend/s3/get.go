@@ -123,9 +123,9 @@ func (q *request) sendContent(o catalog.Object, selected selection) error {
 		return err
 	}
 	q.sendSelectionHeaders(o, selected)
-	_, err := client{q}.Write(buf)
+	_, err := q.w.Write(buf)
 	if err == nil {
-		_, err = io.CopyBuffer(client{q}, io.LimitReader(content, selected.length-int64(len(buf))), buf)
+		_, err = io.CopyBuffer(q.w, io.LimitReader(content, selected.length-int64(len(buf))), buf)
 	}
 	if err != nil {
 		q.cfg.Logger.Debug("S3 download was interrupted", "bucket", q.bucketName, "err", err)

@@ -30,7 +30,7 @@ const (
 	keepAliveInterval = 10 * time.Second
 )
 
-// client transfers the bodies of a request and its response. The server fails both if they stall.
+// client reads the body of a request. The server fails a read that stalls.
 type client struct{ *request }
 
 // Read reads from the request body. All errors except io.EOF are S3 errors.
@@ -44,9 +44,6 @@ func (c client) Read(p []byte) (int, error) {
 	}
 	return n, errIncompleteBody
 }
-
-// Write writes to the response body.
-func (c client) Write(p []byte) (int, error) { return c.w.Write(p) }
 
 // beginXML sends the status and the XML declaration, unless they have been sent.
 func (q *request) beginXML(status int) {
@@ -62,7 +59,7 @@ func (q *request) beginXML(status int) {
 // sendXML sends a successful response whose root element has the fields of document.
 func (q *request) sendXML(root string, document any) error {
 	q.beginXML(http.StatusOK)
-	if err := xml.NewEncoder(client{q}).EncodeElement(document, xml.StartElement{Name: xml.Name{Space: xmlNamespace, Local: root}}); err != nil {
+	if err := xml.NewEncoder(q.w).EncodeElement(document, xml.StartElement{Name: xml.Name{Space: xmlNamespace, Local: root}}); err != nil {
 		q.cfg.Logger.Debug("cannot send an S3 response", "err", err)
 	}
 	return nil
@@ -70,7 +67,7 @@ func (q *request) sendXML(root string, document any) error {
 
 func (q *request) sendError(e *s3error.Error) {
 	q.beginXML(e.Code.Status())
-	xml.NewEncoder(client{q}).Encode(struct { // fails only if the client has left
+	xml.NewEncoder(q.w).Encode(struct { // fails only if the client has left
 		XMLName xml.Name `xml:"Error"`
 		*s3error.Error
 		RequestID string `xml:"RequestId"`
@@ -102,7 +99,7 @@ func (q *request) sendSpaces(ctx context.Context) {
 			return
 		case <-time.After(keepAliveInterval):
 			q.beginXML(http.StatusOK)
-			io.WriteString(client{q}, " ")
+			io.WriteString(q.w, " ")
 			http.NewResponseController(q.w).Flush() // a failure cancels the request's context
 		}
 	}

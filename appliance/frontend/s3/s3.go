@@ -52,7 +52,11 @@ func NewHandler(cfg Config) *Handler { return &Handler{cfg: cfg} }
 type Run = bucket.Run
 
 // ForRun returns a handler that accepts only the key of run, and only while run holds the lease.
-func (h *Handler) ForRun(run Run) http.Handler { return &Handler{cfg: h.cfg, run: &run} }
+func (h *Handler) ForRun(run Run) http.Handler {
+	cfg := h.cfg
+	cfg.ThrottleVisitor = nil // the client is the program, even if its address looks public
+	return &Handler{cfg: cfg, run: &run}
+}
 
 // IsRequest reports whether r has an AWS signature. See also [Handler.AcceptsUnsigned].
 func IsRequest(r *http.Request) bool { return sigv4.IsSigned(r) }
