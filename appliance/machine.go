@@ -177,11 +177,10 @@ func (m *machine) serveWithHeaderLimit(ctx context.Context, l net.Listener, h ht
 func limitConns(limit int) func(net.Conn, http.ConnState) {
 	var open ingress.ConnSet
 	return func(c net.Conn, state http.ConnState) {
-		switch state {
-		case http.StateNew:
+		if state == http.StateNew {
 			from, _ := netip.ParseAddrPort(c.RemoteAddr().String()) // unknown addresses count as one visitor
 			open.Add(c, slots.Network(from.Addr()).String(), limit, 0)
-		case http.StateHijacked, http.StateClosed: // WebSockets and tunnels have their own limits
+		} else if state == http.StateHijacked || state == http.StateClosed { // WebSockets and tunnels have their own limits
 			open.Remove(c)
 		}
 	}

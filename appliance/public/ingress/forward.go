@@ -64,7 +64,7 @@ func (p *Proxy) boxesInAttemptOrder(from netip.Addr, r Route) []ident.BoxID {
 
 // forward connects the client c, whose address is from and whose ClientHello is h, to the first box
 // of the route r that accepts the connection.
-func (p *Proxy) forward(ctx context.Context, c net.Conn, from netip.AddrPort, h clientHello, r Route) {
+func (p *Proxy) forward(ctx context.Context, c net.Conn, from netip.AddrPort, h clientHello, r Route, site string) {
 	boxes := p.boxesInAttemptOrder(from.Addr(), r)
 	for _, box := range boxes[:min(len(boxes), MaxForwardAttempts)] {
 		if box == p.self {
@@ -76,7 +76,7 @@ func (p *Proxy) forward(ctx context.Context, c net.Conn, from netip.AddrPort, h 
 		if p.cfg.OpenStream == nil {
 			continue
 		}
-		release, ok := p.limiter.acquireBoxConn(box, c, clientOf(from.Addr(), h.serverName, r))
+		release, ok := p.limiter.acquireBoxConn(box, c, from.Addr(), site)
 		if !ok {
 			continue
 		}

@@ -196,8 +196,10 @@ func (p *Proxy) handleConn(ctx context.Context, c net.Conn, from netip.AddrPort)
 		resetConn(c)
 		return
 	}
+	var site string
 	if route.IsSite {
-		release, ok := p.limiter.acquireSiteConn(clientOf(from.Addr(), h.serverName, route))
+		site = h.serverName
+		release, ok := p.limiter.acquireSiteConn(from.Addr(), site)
 		if !ok {
 			resetConn(c)
 			return
@@ -206,5 +208,5 @@ func (p *Proxy) handleConn(ctx context.Context, c net.Conn, from netip.AddrPort)
 	}
 	c.SetDeadline(time.Time{})
 	stall.LimitUnsentBytes(c)
-	p.forward(ctx, c, from, h, route)
+	p.forward(ctx, c, from, h, route, site)
 }

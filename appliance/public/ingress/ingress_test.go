@@ -23,7 +23,6 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/ident/identtest"
 	"redhen/provision/p2p/p2papi"
-	"redhen/provision/slots"
 )
 
 const pageMarker = "the hens sleep in the barn"
@@ -321,10 +320,10 @@ func TestConnLimiter_EnforcesLimits(t *testing.T) {
 	if len(c.conns.conns) != 10 {
 		t.Errorf("%d open, want 10", len(c.conns.conns))
 	}
-	if _, ok := c.acquireBoxConn("x", new(testConn), slots.Client{}); !ok {
+	if _, ok := c.acquireBoxConn("x", new(testConn), a, ""); !ok {
 		t.Error("the first to a box was refused")
 	}
-	if _, ok := c.acquireBoxConn("x", new(testConn), slots.Client{}); ok {
+	if _, ok := c.acquireBoxConn("x", new(testConn), a, ""); ok {
 		t.Error("a second to a box that takes one")
 	}
 }

@@ -1,9 +1,10 @@
 package ingress
 
 import (
+	"cmp"
 	"io"
-	"math"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -34,18 +35,13 @@ type connLimiter struct {
 	siteConns         *slots.Pool
 	conns             ConnSet
 
-	mu                 sync.Mutex                      // guards the fields below
-	boxConns           map[ident.BoxID]*forwardedConns // only boxes that have authenticated are ever in a route
+	mu                 sync.Mutex               // guards the fields below
+	boxConns           map[ident.BoxID]*ConnSet // only boxes that have authenticated are ever in a route
 	stateByPrefix      map[netip.Prefix]*sourceState
 	refusalWindowStart time.Time // when counting of recentRefusalCount began
 	recentRefusalCount int
 	lastFloodReportAt  time.Time // when a flood was last reported
 	totalRefusals      int       // refusals since the proxy started
-}
-
-type forwardedConns struct {
-	all   ConnSet
-	sites *slots.Pool
 }
 
 // sourceState holds the connection counts of one IPv4 address or one IPv6 /64 prefix.
@@ -62,7 +58,7 @@ func newConnLimiter(cfg Config) *connLimiter {
 	}
 	return &connLimiter{
 		limits: cfg.Limits, now: cfg.Now, onConnectionFlood: onFlood, stateByPrefix: map[netip.Prefix]*sourceState{},
-		siteConns: slots.NewPool(cfg.Limits.MaxConns, 0, 0), boxConns: map[ident.BoxID]*forwardedConns{},
+		siteConns: slots.NewPool(cfg.Limits.MaxConns, 0, 0), boxConns: map[ident.BoxID]*ConnSet{},
 	}
 }
 
@@ -142,45 +138,64 @@ func (c *connLimiter) recordRefusal(now time.Time) {
 	}
 }
 
-// clientOf returns whose shares a connection uses. A connection to the circle's own pages may be
-// that of a user, which TLS hides, so each address counts as a user.
-func clientOf(from netip.Addr, serverName string, r Route) slots.Client {
-	c := slots.Anonymous(from)
-	if c.IsAnonymous = r.IsSite; r.IsSite {
-		c.Target = serverName
-	}
-	return c
-}
-
 // acquireSiteConn reserves one of the slots for site visitors, until release is called.
-func (c *connLimiter) acquireSiteConn(client slots.Client) (release func(), ok bool) {
+func (c *connLimiter) acquireSiteConn(from netip.Addr, site string) (release func(), ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if release, ok = c.siteConns.TryAcquire(client); !ok {
+	if release, ok = c.siteConns.TryAcquire(slots.Client{Visitor: slots.Network(from).String(), IsAnonymous: true, Target: site}); !ok {
 		c.recordRefusal(c.now())
 	}
 	return release, ok
 }
 
 // acquireBoxConn reserves a slot for a connection that is forwarded to a box, until release is
-// called.
-func (c *connLimiter) acquireBoxConn(to ident.BoxID, conn io.Closer, client slots.Client) (release func(), ok bool) {
+// called. site is empty for the circle's own pages. All visitors of a site count as one.
+func (c *connLimiter) acquireBoxConn(to ident.BoxID, conn io.Closer, from netip.Addr, site string) (release func(), ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.boxConns[to] == nil {
-		c.boxConns[to] = &forwardedConns{sites: slots.NewPool(c.limits.MaxConnsPerBox, 0, 0)}
-	}
-	open, lead, leave := c.boxConns[to], minLead, func() {}
-	if client.IsAnonymous {
-		lead = math.MaxInt // the visitor of a site displaces nobody
-		if leave, ok = open.sites.TryAcquire(client); !ok {
-			return nil, false
+	open := cmp.Or(c.boxConns[to], new(ConnSet))
+	c.boxConns[to] = open
+	return func() { open.Remove(conn) }, open.Add(conn, cmp.Or(site, slots.Network(from).String()), c.limits.MaxConnsPerBox, minLead)
+}
+
+// ConnSet limits open connections, so that a flood from several addresses cannot keep others out.
+// The zero value is ready to use. It is safe for concurrent use.
+type ConnSet struct {
+	mu    sync.Mutex
+	conns []visitorConn // oldest first
+}
+
+type visitorConn struct {
+	io.Closer
+	visitor string
+}
+
+// Add adds a connection of a visitor. If the set is at its limit, Add closes the oldest connection
+// of whoever has the most. It returns false instead unless that is minLead more than visitor has.
+func (s *ConnSet) Add(c io.Closer, visitor string, limit, minLead int) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.conns) >= limit {
+		counts := map[string]int{}
+		for _, open := range s.conns {
+			counts[open.visitor]++
 		}
+		victim := slices.MaxFunc(s.conns, func(a, b visitorConn) int { return counts[a.visitor] - counts[b.visitor] })
+		if counts[victim.visitor]-counts[visitor] < minLead {
+			return false
+		}
+		victim.Close()
+		s.conns = slices.DeleteFunc(s.conns, func(open visitorConn) bool { return open == victim })
 	}
-	if ok = open.all.Add(conn, client.Visitor, c.limits.MaxConnsPerBox, lead); !ok {
-		leave()
-	}
-	return func() { leave(); open.all.Remove(conn) }, ok
+	s.conns = append(s.conns, visitorConn{c, visitor})
+	return true
+}
+
+// Remove forgets a connection, if the set has it.
+func (s *ConnSet) Remove(c io.Closer) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.conns = slices.DeleteFunc(s.conns, func(open visitorConn) bool { return open.Closer == c })
 }
 
 // affinityTable remembers which box last served each client address, so that a user's later

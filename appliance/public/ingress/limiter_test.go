@@ -4,46 +4,49 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"redhen/provision/slots"
 	"redhen/provision/stall"
 )
 
-// TestConnLimiter_ReservesSlotsForUsers checks that site visitors cannot use all connections,
-// either at the proxy or to one box. Some connections remain for the circle's users.
 func TestConnLimiter_ReservesSlotsForUsers(t *testing.T) {
-	c := newConnLimiter(Config{Limits: Limits{MaxConns: 8, MaxConnsPerBox: 4}, Now: time.Now})
-	accepted, forwarded := 0, 0
+	c := newConnLimiter(Config{Limits: Limits{MaxConns: 8}, Now: time.Now})
+	accepted := 0
 	for i := range 10 {
-		client := clientOf(netip.AddrFrom4([4]byte{192, 0, 2, byte(i)}), fmt.Sprint("site", i), Route{IsSite: true})
-		if _, ok := c.acquireSiteConn(client); ok {
+		if _, ok := c.acquireSiteConn(netip.AddrFrom4([4]byte{192, 0, 2, byte(i)}), fmt.Sprint("site", i)); ok {
 			accepted++
 		}
-		if _, ok := c.acquireBoxConn("x", new(testConn), client); ok {
-			forwarded++
-		}
 	}
-	if _, userAccepted := c.acquireBoxConn("x", new(testConn), slots.Client{}); accepted != 6 || forwarded != 3 || !userAccepted {
-		t.Errorf("%d at the door, %d passed on; one of ours after them: %v", accepted, forwarded, userAccepted)
+	if accepted != 6 {
+		t.Errorf("the visitors of sites have %d of 8 connections", accepted)
 	}
 }
 
 func TestConnLimiter_ContainsFloodAtOneSite(t *testing.T) {
 	c := newConnLimiter(Config{Limits: Limits{MaxConns: 512, MaxConnsPerBox: 128}, Now: time.Now})
-	connect := func(address int, site string) bool {
-		client := clientOf(netip.AddrFrom4([4]byte{198, 51, byte(address >> 8), byte(address)}), site, Route{IsSite: true})
-		_, accepted := c.acquireSiteConn(client)
-		_, forwarded := c.acquireBoxConn("x", new(testConn), client)
-		return accepted && forwarded
+	connect := func(address int, site string) *testConn {
+		conn, from, accepted := new(testConn), netip.AddrFrom4([4]byte{198, 51, byte(address >> 8), byte(address)}), true
+		if site != "" {
+			_, accepted = c.acquireSiteConn(from, site)
+		}
+		if accepted {
+			_, accepted = c.acquireBoxConn("x", conn, from, site)
+		}
+		conn.isClosed = !accepted
+		return conn
 	}
-	for i := range 1000 {
-		connect(i, "flooded")
+	var others []*testConn
+	for round := range 32 {
+		for i := range 200 {
+			connect(i, "flooded")
+		}
+		others = append(others, connect(round, "other"), connect(0, ""))
 	}
-	if connect(1001, "flooded") || !connect(0, "other") {
-		t.Error("the flooded site has no limit, or has taken the connections of another")
+	if !connect(1001, "flooded").isClosed || slices.ContainsFunc(others, func(c *testConn) bool { return c.isClosed }) {
+		t.Error("the flooded site has no limit, or has taken the connections of another site or of a user")
 	}
 }
 
@@ -58,7 +61,7 @@ func TestConnLimiter_AdmitsUserDuringFloodFromManyAddresses(t *testing.T) {
 	for name, acquire := range map[string]func(*testConn, netip.Addr) (func(), bool){
 		"at the proxy": func(conn *testConn, from netip.Addr) (func(), bool) { return c.acquireConn(conn, from) },
 		"to one box": func(conn *testConn, from netip.Addr) (func(), bool) {
-			return c.acquireBoxConn("x", conn, clientOf(from, "hens.test", Route{}))
+			return c.acquireBoxConn("x", conn, from, "")
 		},
 	} {
 		open := map[*testConn]func(){}
@@ -90,9 +93,6 @@ func TestConnLimiter_AdmitsUserDuringFloodFromManyAddresses(t *testing.T) {
 		if want := map[string]int{"at the proxy": limits.MaxConns, "to one box": limits.MaxConnsPerBox}[name]; len(open) != want {
 			t.Errorf("%s: %d connections are open, want %d", name, len(open), want)
 		}
-	}
-	if _, ok := c.acquireBoxConn("x", new(testConn), clientOf(netip.MustParseAddr("192.0.2.1"), "site", Route{IsSite: true})); ok {
-		t.Error("the visitor of a site has displaced a connection")
 	}
 }
 
