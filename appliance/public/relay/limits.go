@@ -17,6 +17,7 @@ const maxVisitorConns = 2048
 // Limits for each circle.
 const (
 	maxVisitorConnsPerCircle = 512
+	maxVisitorConnsPerBox    = 120 // the four boxes that a flooded site reaches leave room in their circle
 	maxConcurrentRequests    = 64  // all peers that belong to no circle share one such allowance
 	maxConcurrentChainReads  = 8   // all holders of invitations share one such allowance
 	maxChangesPerMinute      = 120 // requests that write to disk

@@ -56,7 +56,7 @@ func (r *Relay) openVisitorListeners() (err error) {
 	}
 	v.proxy, err = ingress.NewProxy(ingress.Config{
 		BoxKey: r.key, RouteForHost: r.routeVisitor, OpenStream: r.openVisitorStream, Logger: r.cfg.Logger,
-		OnConnectionFlood: r.reportConnectionFlood, Limits: ingress.Limits{MaxConns: maxVisitorConns},
+		OnConnectionFlood: r.reportConnectionFlood, Limits: ingress.Limits{MaxConns: maxVisitorConns, MaxConnsPerBox: maxVisitorConnsPerBox},
 	})
 	return err
 }
