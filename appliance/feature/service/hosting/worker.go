@@ -55,6 +55,9 @@ type worker struct {
 	isUnsaved  bool      // the last snapshot failed
 	savedAt    time.Time // when the last successful snapshot began
 	program    Container // nil unless it runs
+	// hasReportedUnprepared is set until the lease's agent knows that the box is prepared. A move
+	// would not find the box before that.
+	hasReportedUnprepared bool
 }
 
 func newWorker(shutdown context.Context, cfg *Config, t target, output *logBuffer) *worker {
@@ -155,6 +158,9 @@ func (w *worker) prepare(ctx context.Context, t target) error {
 func (w *worker) call(req lease.Request) (tunnel.Reply, error) {
 	w.mu.Lock()
 	isPrepared, isUnsaved := w.isPrepared, w.isUnsaved
+	isUnprepared := req.Op == lease.OpAcquire && !isPrepared
+	w.hasReportedUnprepared = w.hasReportedUnprepared || isUnprepared
+	defer w.update(func() { w.hasReportedUnprepared = isUnprepared })
 	if w.program != nil && req.IsListening {
 		w.status.State = StateRunning
 	} else if w.program != nil {
@@ -163,7 +169,7 @@ func (w *worker) call(req lease.Request) (tunnel.Reply, error) {
 	w.mu.Unlock()
 	// mutant: give the lease away although changes are unsaved
 	switch {
-	case req.Op == lease.OpAcquire && !isPrepared:
+	case isUnprepared:
 		req.Op, req.Failure = lease.OpReportFailure, "not prepared"
 	case req.Op == lease.OpRelease && isUnsaved:
 		return tunnel.Reply{}, errUnsaved
@@ -194,6 +200,9 @@ func (w *worker) currentStatus() BoxStatus {
 	status := w.status
 	if w.program != nil || w.isUnsaved {
 		status.SavedAgo = time.Since(w.savedAt)
+	}
+	if status.State == StateReady && w.hasReportedUnprepared {
+		status.State = StatePreparing
 	}
 	return status
 }
