@@ -176,6 +176,7 @@ clients: ## Use real boxes with Nextcloud, ownCloud, rclone, vdirsyncer and litm
 fire: ## Destroy a real box under load and check every file and a service; N=20 repeats it
 	$(TEST_PROGRAM) fire --times $(or $(N),1)
 	$(SIMULATE) $(GO_TEST) -tags e2e -v -count=$(or $(N),1) ./cmd/redhen/e2e/failover
+	$(GO_TEST) -tags e2e ./cmd/redhen/e2e/hosted
 
 upgrade: ## Run the previous release, this one and the next in one circle
 	$(GO_TEST) -tags e2e ./cmd/redhen/e2e/upgrade
@@ -237,6 +238,9 @@ night-vm: ## Install the Debian package; boot, update and damage the images in v
 
 night-homes: ## Give a Raspberry Pi to a second home behind NAT, burn the first home, and find all photos
 	$(NIGHT) -v ./cmd/redhen/e2e/pihomes
+
+night-hosting: ## Host Gitea and Fossil, and burn the installer's house
+	$(NIGHT) -v ./cmd/redhen/e2e/hosted
 
 night-encryption: ## Lock and unlock each image in a virtual machine; needs a quiet machine
 	$(NIGHT) -parallel 2 -run '^TestEncryption_' ./images/vmtest
