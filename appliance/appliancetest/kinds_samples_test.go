@@ -416,7 +416,7 @@ func (o *sampleOwner) createCircleSetting(k *datakind.Kind, s *kindSample) bool 
 		s.state = func(b *appliancetest.Box) string { to, _ := b.AlertNotifier().Contact(o.id); return to.EmailAddress }
 	case datakind.PublicBuckets:
 		id := o.samples[datakind.Buckets].space
-		must(o.t, o.box.Buckets().SetPublic(ctx, o.id, spaceRecord(o.t, o.box, id).Name, []string{s.trace}))
+		must(o.t, o.box.Buckets().SetPublic(ctx, o.id, spaceRecord(o.t, o.box, id).Name, []string{s.trace}, true))
 		s.ref = circlestate.CredentialRef{Kind: circlestate.CredPublicBucket, Account: o.id, ID: append(binary.BigEndian.AppendUint64(nil, uint64(id)), o.box.ID()...)}
 		s.state = func(b *appliancetest.Box) string {
 			return strings.Join(spaceRecord(o.t, b, id).Bucket.PublicPrefixes, " ")

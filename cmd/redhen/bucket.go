@@ -91,6 +91,9 @@ func printBuckets(w io.Writer, list []api.Bucket) {
 		for _, prefix := range b.PublicPrefixes {
 			public = append(public, prefix+"*")
 		}
+		if b.IsListable {
+			public = append(public, "(listable)")
+		}
 		join := func(list []string) string { return cmp.Or(strings.Join(list, ", "), "-") }
 		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", b.Name, bucketState(b), cmp.Or(b.OwnerLogin, "-"), join(members), join(public), join(b.CORSOrigins))
 	}
@@ -174,18 +177,21 @@ func (b *bucketCommands) protect() *cobra.Command {
 }
 
 func (b *bucketCommands) public() *cobra.Command {
-	return &cobra.Command{
+	var isListable bool
+	cmd := &cobra.Command{
 		Use: "public NAME on|off [PREFIX...]", Short: "Let anyone read a bucket's objects, or those with the given prefixes", Args: cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			in := api.BucketPublicRequest{BucketRequest: b.named(args[0]), Prefixes: args[2:]}
-			if args[1] != "on" && (args[1] != "off" || len(args) > 2) {
-				return &usageError{errors.New("specify on with any prefixes, or off")}
+			in := api.BucketPublicRequest{BucketRequest: b.named(args[0]), Prefixes: args[2:], IsListable: isListable}
+			if args[1] != "on" && (args[1] != "off" || len(args) > 2 || isListable) {
+				return &usageError{errors.New("specify on with any prefixes and --list, or off alone")}
 			} else if args[1] == "on" && len(args) == 2 {
 				in.Prefixes = []string{""}
 			}
 			return b.printSuccessIfOK(api.SetBucketPublic.Run(cmd.Context(), b.apiClient(), in), "Public access to %s is %s.", args[0], args[1])
 		},
 	}
+	cmd.Flags().BoolVar(&isListable, "list", false, "also let anyone list the names of all objects, even private ones")
+	return cmd
 }
 
 func (b *bucketCommands) cors() *cobra.Command {

@@ -70,13 +70,14 @@ type Bucket struct {
 	FormerName             string // the name that a merge found taken, if any
 	CORS                   []circlestate.CORSRule
 	PublicPrefixes         []string // the empty prefix stands for all objects
+	IsListable             bool     // anyone may list all keys
 }
 
 func fromRecord(sp circlestate.Space) Bucket {
 	b := Bucket{
 		ID: sp.ID, Name: sp.Name, OwnerID: sp.OwnerID, Members: sp.Members, CreatedAt: time.UnixMilli(sp.CreatedAt),
 		IsProtected: sp.IsProtectedBucket(), IsService: sp.IsService(),
-		FormerName: sp.FormerName, CORS: sp.Bucket.CORS, PublicPrefixes: sp.Bucket.PublicPrefixes,
+		FormerName: sp.FormerName, CORS: sp.Bucket.CORS, PublicPrefixes: sp.Bucket.PublicPrefixes, IsListable: sp.Bucket.IsListable,
 	}
 	if sp.DeletedAt != 0 {
 		b.DeletedAt = time.UnixMilli(sp.DeletedAt)

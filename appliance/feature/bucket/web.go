@@ -17,6 +17,7 @@ import (
 var (
 	ErrInvalidPrefix = i18n.InField("prefixes", i18n.Refusal("invalid-prefix", "bucket.error.invalid-prefix", "n", circlestate.MaxPublicPrefixes))
 	ErrWholeService  = i18n.InField("prefixes", i18n.Refusal("prefix-needed", "bucket.error.prefix-needed"))
+	ErrListedService = i18n.InField("prefixes", i18n.Refusal("not-listable", "bucket.error.not-listable"))
 	ErrTooMuchCORS   = i18n.InField("origins", i18n.Refusal("too-many-origins", "bucket.error.too-many-origins"))
 )
 
@@ -49,8 +50,8 @@ func (b Buckets) IsHidden(id ident.ShardID, box ident.BoxID) (hidden bool) {
 
 // SetPublic lets anyone read the objects whose keys begin with one of the typed prefixes, and makes
 // all others private. The prefixes "", "/" and "*" stand for the whole bucket. A service's bucket
-// cannot be public as a whole, because it holds the program's database.
-func (b Buckets) SetPublic(ctx context.Context, user ident.AccountID, name string, typed []string) error {
+// cannot be listable or public as a whole, because it holds the program's database.
+func (b Buckets) SetPublic(ctx context.Context, user ident.AccountID, name string, typed []string, isListable bool) error {
 	var prefixes []string
 	for _, text := range typed {
 		prefixes = append(prefixes, strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(text), "/"), "*"))
@@ -64,8 +65,10 @@ func (b Buckets) SetPublic(ctx context.Context, user ident.AccountID, name strin
 		return ErrInvalidPrefix
 	case found.IsService && slices.Contains(prefixes, ""):
 		return ErrWholeService
+	case found.IsService && isListable:
+		return ErrListedService
 	}
-	change := circlestate.SetBucket{Space: found.ID, Setting: circlestate.BucketPublicPrefixes, Bucket: circlestate.Bucket{PublicPrefixes: prefixes}}
+	change := circlestate.SetBucket{Space: found.ID, Setting: circlestate.BucketPublicPrefixes, Bucket: circlestate.Bucket{PublicPrefixes: prefixes, IsListable: isListable}}
 	return b.CommitCommand(ctx, circlestate.Command{SetBucket: &change})
 }
 

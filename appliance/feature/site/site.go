@@ -123,7 +123,7 @@ func (s Sites) PublicBuckets() (list []Site, err error) {
 	err = s.CircleState.ViewCircleState(func(v circlestate.View) error {
 		for _, sp := range slices.DeleteFunc(v.Spaces(), func(sp circlestate.Space) bool { return sp.Bucket == nil || sp.IsService() }) {
 			sp.Site = &circlestate.Site{SiteAudience: circlestate.AudiencePublic}
-			if site := s.siteFromRecord(v, sp); site.IsDisabledOnThisBox || len(sp.Bucket.PublicPrefixes) > 0 {
+			if site := s.siteFromRecord(v, sp); site.IsDisabledOnThisBox || sp.Bucket.HasPublicAccess() {
 				list = append(list, site)
 			}
 		}

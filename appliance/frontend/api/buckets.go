@@ -48,13 +48,15 @@ type Bucket struct {
 	CreatedAt   time.Time         `json:"created"`
 	// PublicPrefixes lets anyone read the objects whose keys begin with one of them, which may be empty.
 	PublicPrefixes []string `json:"public_prefixes,omitempty"`
+	IsListable     bool     `json:"listable,omitempty"`     // anyone may list all keys
 	CORSOrigins    []string `json:"cors_origins,omitempty"` // the origins that a CORS rule names
 }
 
 // BucketPublicRequest chooses which objects of a bucket anyone may read.
 type BucketPublicRequest struct {
 	BucketRequest
-	Prefixes []string `json:"prefixes"` // none makes the bucket private; "" stands for all objects
+	Prefixes   []string `json:"prefixes"`           // none makes the bucket private; "" stands for all objects
+	IsListable bool     `json:"listable,omitempty"` // lets anyone list all keys, also outside the prefixes
 }
 
 // BucketCORSRequest replaces the CORS rules of a bucket with one that allows all requests.

@@ -64,7 +64,7 @@ func (q *request) resolveAddress() error {
 	case err != nil:
 		return err
 	case slices.Contains(names, found):
-		q.bucketName, q.key = found, path
+		q.bucketName, q.hostBucket, q.key = found, found, path
 	case path == "" && (q.r.Method != http.MethodGet || q.checkParams(rootRoutes[0]) != nil):
 		return errNoHostBucket
 	default:

@@ -42,7 +42,8 @@ func (q *request) listBuckets() error {
 }
 
 // createBucket succeeds for a bucket that the user already has, as S3 does in us-east-1. It ignores
-// the location in the body. The ACL public-read makes a new bucket public, but not an existing one.
+// the location in the body. The ACL public-read makes a new bucket public and listable, but
+// not an existing one.
 func (q *request) createBucket() error {
 	if err := q.checkCreatesBucket(); err != nil {
 		return err
@@ -51,13 +52,30 @@ func (q *request) createBucket() error {
 	if q.store.bucket = b; errors.Is(err, bucket.ErrAlreadyOwned) {
 		err = q.checkACL()
 	} else if err == nil && q.checkACL() != nil {
-		err = q.cfg.Buckets.SetPublic(q.ctx, q.accessKey.Account, b.Name, []string{""})
+		err = q.cfg.Buckets.SetPublic(q.ctx, q.accessKey.Account, b.Name, []string{""}, true)
 	}
 	if err != nil {
 		return err
 	}
 	q.w.Header().Set("Location", "/"+q.bucketName)
 	return nil
+}
+
+// putBucketACL accepts two canned ACLs. As in S3, public-read allows listing and exposes the content
+// of no object. The ACL private ends all public access.
+func (q *request) putBucketACL() error {
+	b, err := q.cfg.Buckets.Authorize(q.ctx, q.accessKey, q.bucketName, true)
+	switch acl := q.header.Get("X-Amz-Acl"); {
+	case err != nil:
+		return err
+	case b.IsService:
+		return s3error.AccessDenied.Withf("The bucket of a service has no ACL. A manager can make prefixes public with redhen bucket public.")
+	case q.r.ContentLength > 0 || acl != publicReadACL && acl != "private":
+		return s3error.NotImplemented.Withf("A bucket can have only the canned ACLs private and public-read.")
+	case acl == publicReadACL:
+		return q.cfg.Buckets.SetPublic(q.ctx, q.accessKey.Account, b.Name, b.PublicPrefixes, true)
+	}
+	return q.cfg.Buckets.SetPublic(q.ctx, q.accessKey.Account, b.Name, nil, false)
 }
 
 func (s store) checkEmpty(ctx context.Context) error {

@@ -109,6 +109,11 @@ func (q *request) authorizeForm(fields map[string]string) (p policy, err error) 
 		return p, err
 	}
 	for name, value := range fields {
+		if name == "tagging" && value != "" {
+			if value, err = tagsFromXML(value); err != nil {
+				return p, err
+			}
+		}
 		if name == "acl" || name == "tagging" {
 			name = "x-amz-" + name
 		}

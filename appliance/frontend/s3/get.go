@@ -149,7 +149,7 @@ func (q *request) setObjectHeaders(o catalog.Object) {
 			h[name] = []string{string(value)} // not canonicalized, because boto3 exposes the case
 		}
 	}
-	if q.store.isAnonymous || q.query.Has("X-Amz-Algorithm") {
+	if q.store.isAnonymous || q.signature.IsPresigned {
 		q.setBrowserHeaders(h)
 	}
 }
@@ -205,12 +205,4 @@ func (q *request) getObjectAttributes() error {
 	}
 	q.w.Header().Set("Last-Modified", lastModified(o).Format(http.TimeFormat))
 	return q.sendXML("GetObjectAttributesResponse", result)
-}
-
-// getObjectTagging reports that an object has no tags. The AWS CLI asks before a multipart copy.
-func (q *request) getObjectTagging() error {
-	if _, err := q.store.get(q.ctx, objectName(q.key)); err != nil {
-		return err
-	}
-	return q.sendXML("Tagging", struct{ TagSet string }{})
 }

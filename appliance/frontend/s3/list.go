@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"strings"
 
-	"redhen/appliance/files/budget"
 	"redhen/appliance/frontend/s3/s3error"
 	"redhen/appliance/frontend/s3/sigv4"
 	"redhen/raftnode/fsm/catalog"
@@ -68,7 +67,7 @@ func (q *request) list(kind, after, limitParam string) (l listing, err error) {
 	if err := cmp.Or(err, checkKey(prefix), checkKey(delimiter), checkKey(markerKey)); err != nil {
 		return l, err
 	}
-	if err := budget.Reserve(q.ctx, int64(l.limit)*listEntryMemory); err != nil {
+	if err := q.reserveTransfer(int64(l.limit)*listEntryMemory, true); err != nil {
 		return l, err
 	}
 	if l.page, err = q.store.list(q.ctx, catalog.ObjectQuery{Prefix: kind + prefix, Delimiter: delimiter, After: after, Limit: l.limit}); err != nil {

@@ -52,7 +52,7 @@ func parseMetadata(header http.Header) (metadata, error) {
 		}
 		if suffix, ok := strings.CutPrefix(name, userMetadataPrefix); ok {
 			userBytes += len(suffix) + len(value)
-		} else if value == "" || !slices.Contains(contentHeaders, name) {
+		} else if value == "" || name != taggingHeader && !slices.Contains(contentHeaders, name) {
 			continue
 		}
 		if !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(value) { // possible in a query
@@ -64,7 +64,7 @@ func parseMetadata(header http.Header) (metadata, error) {
 	if userBytes > maxUserMetadataBytes || totalBytes > maxStoredHeaderBytes {
 		return nil, s3error.MetadataTooLarge.Withf("An object has at most %d bytes of user metadata and %d bytes of headers.", maxUserMetadataBytes, maxStoredHeaderBytes)
 	}
-	return m, nil
+	return m, checkTags(string(m[taggingHeader]))
 }
 
 // removeChunkedEncoding removes aws-chunked, which describes the request and not the object.

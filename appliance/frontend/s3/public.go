@@ -41,11 +41,11 @@ func (h *Handler) locate(r *http.Request) location {
 }
 
 // AcceptsUnsigned reports whether a request without a signature is for a bucket: a preflight, a form
-// upload, or any request for a bucket with public objects or CORS rules. isTaken reports whether
+// upload, or any request for a bucket with public access or CORS rules. isTaken reports whether
 // another frontend has the path, which then comes first unless the host name is a bucket's.
 func (h *Handler) AcceptsUnsigned(r *http.Request, isTaken func() bool) bool {
 	at := h.locate(r)
-	isOpen := !at.isHostStyle && len(at.bucket.PublicPrefixes)+len(at.bucket.CORS) > 0
+	isOpen := !at.isHostStyle && (at.bucket.IsListable || len(at.bucket.PublicPrefixes)+len(at.bucket.CORS) > 0)
 	return at.isBelowOwnName || at.bucket.ID != 0 && (isOpen || isPreflight(r) || isFormUpload(r) && at.key == "") && !isTaken()
 }
 
@@ -59,21 +59,36 @@ func (h *Handler) IsSignedByRun(r *http.Request, service string) bool {
 	return err == nil
 }
 
-// getPublicObject answers a request that has no signature. It ignores the query, because
+// serveAnonymous answers a request that has no signature. It ignores the query of an object, because
 // websites add parameters of their own to links.
-func (q *request) getPublicObject(at location) error {
-	if !isRead(q.r) || at.key == "" || !at.bucket.IsPublic(at.key) {
-		return s3error.AccessDenied.Withf("This request needs an access key.")
+func (q *request) serveAnonymous(at location) error {
+	if !isRead(q.r) || at.key == "" && !at.bucket.IsListable || at.key != "" && !at.bucket.IsPublic(at.key) {
+		return errNeedsKey
 	}
 	if q.cfg.Buckets.IsHidden(at.bucket.ID, q.cfg.Box) {
 		return errHidden
 	}
 	q.bucketName, q.key, q.header, q.query = at.bucket.Name, at.key, q.r.Header, url.Values{}
 	q.store = store{space: q.cfg.Node.Space(at.bucket.ID), bucket: at.bucket, isAnonymous: true}
-	if err := checkKey(q.key); err != nil {
+	if q.key == "" {
+		return q.listAnonymously()
+	} else if err := checkKey(q.key); err != nil {
 		return err
 	}
 	return q.getObject()
+}
+
+// listAnonymously implements HeadBucket, ListObjects and ListObjectsV2 for a listable bucket.
+func (q *request) listAnonymously() (err error) {
+	switch q.query, err = sigv4.ParseQuery(q.r); {
+	case err != nil || q.r.Method == http.MethodHead:
+		return err
+	case q.checkParams(route{params: listV1Params}) == nil:
+		return q.listObjectsV1()
+	case q.checkParams(route{selector: "list-type", params: listV2Params}) == nil:
+		return q.listObjectsV2()
+	}
+	return errNeedsKey
 }
 
 // setBrowserHeaders adjusts the response for an object that a browser can open by its address. Other
@@ -106,6 +121,7 @@ func (q *request) checkACL() error {
 const publicReadACL = "public-read"
 
 var (
+	errNeedsKey  = s3error.AccessDenied.Withf("This request needs an access key.")
 	errHidden    = s3error.AccessDenied.Withf("The keeper of this box has turned off this bucket for visitors.")
 	errNotPublic = s3error.NotImplemented.Withf("The ACL public-read needs a public bucket or prefix. A manager can allow that with redhen bucket public.")
 )

@@ -104,6 +104,10 @@ func (q *request) copyObject(m metadata, algorithm checksum.Algorithm) error {
 	if err != nil {
 		return err
 	}
+	tags := m[taggingHeader]
+	if q.header.Get("X-Amz-Tagging-Directive") != "REPLACE" {
+		tags = source.Metadata[taggingHeader]
+	}
 	switch directive := cmp.Or(q.header.Get("X-Amz-Metadata-Directive"), "COPY"); {
 	case directive == "COPY" && source.isDestination && algorithm == "":
 		return s3error.InvalidRequest.Withf("Copying an object to itself must change its metadata or its checksum.")
@@ -111,6 +115,9 @@ func (q *request) copyObject(m metadata, algorithm checksum.Algorithm) error {
 		m = metadata(source.Metadata).headers()
 	case directive != "REPLACE":
 		return s3error.InvalidArgument.Withf("x-amz-metadata-directive must be COPY or REPLACE.")
+	}
+	if m[taggingHeader] = tags; tags == nil {
+		delete(m, taggingHeader)
 	}
 	return q.sendWhenDone("CopyObjectResult", func() (any, error) {
 		o, err := q.copyContent(source, algorithm, m)

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"redhen/appliance/frontend/s3/s3error"
+	"redhen/appliance/frontend/s3/sigv4"
 	"redhen/raftnode/fsm/catalog"
 )
 
@@ -22,8 +23,10 @@ type route struct {
 }
 
 const (
-	listParams = "prefix delimiter encoding-type "
-	getParams  = "versionId partNumber response-cache-control response-content-disposition response-content-encoding " +
+	listParams   = "prefix delimiter encoding-type "
+	listV1Params = listParams + "max-keys marker"
+	listV2Params = listParams + "max-keys continuation-token start-after fetch-owner metadata"
+	getParams    = "versionId partNumber response-cache-control response-content-disposition response-content-encoding " +
 		"response-content-language response-content-type response-expires"
 )
 
@@ -37,11 +40,12 @@ var (
 		{"GET", "cors", "", inBucket((*request).getBucketCORS)},
 		{"PUT", "cors", "", inBucket((*request).putBucketCORS)},
 		{"DELETE", "cors", "", inBucket((*request).deleteBucketCORS)},
+		{"PUT", "acl", "", (*request).putBucketACL},
 		{"GET", "versioning", "", inBucket((*request).getBucketVersioning)},
 		{"GET", "uploads", listParams + "max-uploads key-marker upload-id-marker", inBucket((*request).listMultipartUploads)},
 		{"GET", "versions", listParams + "max-keys key-marker version-id-marker", inBucket((*request).listObjectVersions)},
-		{"GET", "list-type", listParams + "max-keys continuation-token start-after fetch-owner metadata", inBucket((*request).listObjectsV2)},
-		{"GET", "", listParams + "max-keys marker", inBucket((*request).listObjectsV1)},
+		{"GET", "list-type", listV2Params, inBucket((*request).listObjectsV2)},
+		{"GET", "", listV1Params, inBucket((*request).listObjectsV1)},
 		{"HEAD", "", "", inBucket((*request).headBucket)},
 		{"PUT", "", "", (*request).createBucket},
 		{"POST", "delete", "", inBucket((*request).deleteObjects)},
@@ -81,18 +85,15 @@ func isRead(r *http.Request) bool { return r.Method == http.MethodGet || r.Metho
 
 // dispatch validates an authenticated request and runs its operation.
 func (q *request) dispatch() error {
-	q.query, q.header = q.signature.Query, q.r.Header.Clone()
+	q.header = q.r.Header.Clone()
 	fromQuery := http.Header{}
 	for name, values := range q.query {
-		if strings.HasPrefix(strings.ToLower(name), "x-amz-") { // presigning moves headers to the query
+		if sigv4.IsHeaderParam(name) {
 			fromQuery[http.CanonicalHeaderKey(name)] = values
 		}
 	}
 	dropEmptyChecksum(fromQuery)
 	maps.Copy(q.header, fromQuery)
-	if err := q.resolveAddress(); err != nil {
-		return err
-	}
 	routes := rootRoutes
 	if q.key != "" {
 		routes = objectRoutes
@@ -115,7 +116,7 @@ func (q *request) dispatch() error {
 // not overwrite an object. Parameters that begin with "x-" never select an operation.
 func (q *request) checkParams(r route) error {
 	for name := range q.query {
-		if name != r.selector && !strings.HasPrefix(strings.ToLower(name), "x-") && !slices.Contains(strings.Fields(r.params), name) {
+		if name != r.selector && !sigv4.IsHeaderParam(name) && !strings.HasPrefix(strings.ToLower(name), "x-") && !slices.Contains(strings.Fields(r.params), name) {
 			return s3error.NotImplemented.Withf("The operation or parameter %.100q is not supported.", name)
 		}
 	}
@@ -147,8 +148,6 @@ func isSupportedHeader(name, value string) bool {
 		return value == "private" || value == publicReadACL || value == "bucket-owner-full-control" || value == "bucket-owner-read"
 	case "X-Amz-Bucket-Object-Lock-Enabled":
 		return strings.EqualFold(value, "false")
-	case "X-Amz-Tagging":
-		return false
 	}
 	return !slices.ContainsFunc(unsupportedHeaderPrefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }

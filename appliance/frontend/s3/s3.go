@@ -80,6 +80,7 @@ type request struct {
 	header    http.Header // the request's headers and the x-amz-* parameters of its query
 
 	bucketName, key string // empty if the request does not name them
+	hostBucket      string // bucketName if the host name has it
 	// mayBeHostStyle reports that the request is read as path-style, although its host may begin with
 	// a bucket that does not exist. isBelowOwnName adds that a name of this box follows.
 	mayBeHostStyle, isBelowOwnName bool
@@ -126,7 +127,7 @@ func (q *request) serve() error {
 	case isFormUpload(q.r):
 		return q.postObject()
 	default:
-		return q.getPublicObject(at)
+		return q.serveAnonymous(at)
 	}
 	if err := q.authenticate(); err != nil {
 		return err
@@ -135,12 +136,19 @@ func (q *request) serve() error {
 	return q.dispatch()
 }
 
+// authenticate verifies the request's signature. It resolves the address first, because version 2
+// signs the bucket instead of the host name.
 func (q *request) authenticate() (err error) {
 	if q.signature, err = sigv4.Parse(q.r); err != nil {
 		return err
 	}
-	verify := func(secret string) error { return q.signature.Verify(secret, q.cfg.Node.AgreedTime()) }
-	return q.useAccessKey(q.signature.AccessKeyID, verify)
+	q.query = q.signature.Query
+	return q.useAccessKey(q.signature.AccessKeyID, func(secret string) error {
+		if err := q.resolveAddress(); err != nil {
+			return err
+		}
+		return q.signature.Verify(secret, q.hostBucket, q.cfg.Node.AgreedTime())
+	})
 }
 
 // useAccessKey makes the key with the given ID the request's, if verify accepts its secret.

@@ -10,7 +10,7 @@ import (
 // service whose program sends it. Whoever merely holds a presigned link stays an anonymous visitor.
 func (q *request) identifyUser() {
 	switch {
-	case q.r.Header.Get("Authorization") == "" || q.signature.Query.Has("X-Amz-Algorithm"):
+	case q.signature.IsPresigned:
 	case q.run != nil:
 		slots.SetUser(q.ctx, "service "+q.accessKey.Bucket.String())
 	default:
@@ -18,8 +18,8 @@ func (q *request) identifyUser() {
 	}
 }
 
-// reserveTransfer reserves the memory for transferring an object. For a visitor, the object counts
-// as a link, and the limits on the traffic to visitors apply to a download.
+// reserveTransfer reserves the memory for transferring an object or a listing. For a visitor, it
+// counts as a link, and the limits on the traffic to visitors apply to a download.
 func (q *request) reserveTransfer(memory int64, isDownload bool) (err error) {
 	if slots.FromContext(q.ctx).IsAnonymous {
 		slots.SetTarget(q.ctx, q.bucketName, q.key)

@@ -25,11 +25,13 @@ type Bucket struct {
 	// IsProtected makes the bucket keep replaced and deleted objects for 30 days. The bucket of a
 	// service cannot be protected.
 	IsProtected bool `cbor:"1,keyasint,omitempty"`
-	// CORS and PublicPrefixes require BucketWebMinFormatLevel.
+	// CORS and the fields after it require BucketWebMinFormatLevel.
 	CORS []CORSRule `cbor:"2,keyasint,omitempty"`
 	// PublicPrefixes lets anyone read the objects whose keys begin with one of them. The empty
 	// prefix covers the whole bucket.
 	PublicPrefixes []string `cbor:"3,keyasint,omitempty"`
+	// IsListable lets anyone list all keys. It is part of the setting BucketPublicPrefixes.
+	IsListable bool `cbor:"4,keyasint,omitempty"`
 }
 
 // Service holds the OpenID Connect client settings of a service. A service is a space that is both

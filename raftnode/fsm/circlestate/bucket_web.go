@@ -82,7 +82,10 @@ func (b *Bucket) check() error {
 	return errors.Join(CheckCORSSize(b.CORS), CheckPublicPrefixes(b.PublicPrefixes))
 }
 
-func (b *Bucket) hasWebSettings() bool { return b != nil && len(b.CORS)+len(b.PublicPrefixes) > 0 }
+func (b *Bucket) hasWebSettings() bool { return b != nil && (len(b.CORS) > 0 || b.HasPublicAccess()) }
+
+// HasPublicAccess reports whether anyone may list the bucket or read some of its objects.
+func (b Bucket) HasPublicAccess() bool { return b.IsListable || len(b.PublicPrefixes) > 0 }
 
 // IsPublic reports whether anyone may read the objects whose keys begin with key.
 func (b Bucket) IsPublic(key string) bool {
@@ -131,13 +134,14 @@ func (b Bucket) with(setting BucketSetting, other Bucket) Bucket {
 	case BucketCORS:
 		b.CORS = other.CORS
 	case BucketPublicPrefixes:
-		b.PublicPrefixes = other.PublicPrefixes
+		b.PublicPrefixes, b.IsListable = other.PublicPrefixes, other.IsListable
 	}
 	return b
 }
 
-// intersect returns the CORS rules that both buckets have, and the prefixes that are public in both.
+// intersect returns the CORS rules that both buckets have, and the public access that both allow.
 func (b Bucket) intersect(other Bucket) (both Bucket) {
+	both.IsListable = b.IsListable && other.IsListable
 	for _, rule := range b.CORS {
 		if slices.ContainsFunc(other.CORS, func(r CORSRule) bool { return reflect.DeepEqual(r, rule) }) {
 			both.CORS = append(both.CORS, rule)
@@ -158,17 +162,18 @@ func (v View) BucketOfCredential(ref CredentialRef) (Space, bool) {
 		return Space{}, false
 	}
 	s, _ := v.Space(ident.ShardID(binary.BigEndian.Uint64(ref.ID)))
-	return s, s.Bucket != nil && len(s.Bucket.PublicPrefixes) > 0
+	return s, s.Bucket != nil && s.Bucket.HasPublicAccess()
 }
 
 // trackPublicOrigin records the proposing box if next makes more of the bucket s public, and forgets
 // all such boxes if next makes it private. A merged change was not made at the proposing box.
 func (t *txn) trackPublicOrigin(s Space, next Bucket, isMerge bool) {
 	id := binary.BigEndian.AppendUint64(nil, uint64(s.ID))
-	if !isMerge && slices.ContainsFunc(next.PublicPrefixes, func(prefix string) bool { return !s.Bucket.IsPublic(prefix) }) {
+	addsPrefix := slices.ContainsFunc(next.PublicPrefixes, func(prefix string) bool { return !s.Bucket.IsPublic(prefix) })
+	if !isMerge && (addsPrefix || next.IsListable && !s.Bucket.IsListable) {
 		t.recordOrigin(CredentialRef{CredPublicBucket, s.OwnerID, append(id, t.cmd.ProposerBox...)})
 	}
-	if len(s.Bucket.PublicPrefixes) == 0 || len(next.PublicPrefixes) > 0 {
+	if !s.Bucket.HasPublicAccess() || next.HasPublicAccess() {
 		return
 	}
 	for _, o := range scanTable[CredentialOrigin](t.View, tableCredentialOrigins) {

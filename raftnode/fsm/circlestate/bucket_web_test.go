@@ -45,6 +45,22 @@ func TestBranchCommands_KeepOnlyWhatBothSidesPublished(t *testing.T) {
 	}
 }
 
+func TestBranchCommands_KeepListingOnlyIfBothSidesAllowIt(t *testing.T) {
+	for _, isAllowedByBoth := range []bool{false, true} {
+		c, m := newCircleWithBuckets(t, 1)
+		here, there := publish("a/"), publish()
+		here.SetBucket.Bucket.IsListable, there.SetBucket.Bucket.IsListable = isAllowedByBoth, true
+		c.setSupportedLevel(4, m...)
+		branch := c.fork()
+		branch.applyAll(m[0], there)
+		c.applyAll(m[0], here)
+		c.mergeBranch(m[0], branch, true)
+		if s, _ := c.view().Space(newSpaceID); s.Bucket.IsListable != isAllowedByBoth {
+			t.Errorf("IsListable is %v, want %v", s.Bucket.IsListable, isAllowedByBoth)
+		}
+	}
+}
+
 func TestBranchCommands_LongBucketNameWaitsForLevelFour(t *testing.T) {
 	c, m := newCircleWithBuckets(t, 1)
 	branch := c.fork()

@@ -40,7 +40,7 @@ func setWebSetting(id ident.ShardID, setting BucketSetting) func(side) Command {
 		if s.view().FormatLevel() < BucketWebMinFormatLevel {
 			return Command{}
 		}
-		return Command{SetBucket: &SetBucket{Space: id, Setting: setting, Bucket: Bucket{CORS: []CORSRule{{ID: "new"}}, PublicPrefixes: []string{"new/"}}}}
+		return Command{SetBucket: &SetBucket{Space: id, Setting: setting, Bucket: Bucket{CORS: []CORSRule{{ID: "new"}}, PublicPrefixes: []string{"new/"}, IsListable: true}}}
 	}
 }
 

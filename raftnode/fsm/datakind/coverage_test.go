@@ -33,7 +33,7 @@ func storage() map[*datakind.Kind]string {
 		datakind.FolderShares:  `circlestate.Shares Space.FolderShare`,
 		datakind.Sites:         `Space.Site Site.SiteAudience redhen:published redhen:origin redhen:underscore redhen:replaced`,
 		datakind.Buckets:       `catalog.Objects catalog.ObjectIndex Space.Bucket Space.FormerName Bucket.CORS`,
-		datakind.PublicBuckets: `Bucket.PublicPrefixes`,
+		datakind.PublicBuckets: `Bucket.PublicPrefixes Bucket.IsListable`,
 		datakind.BucketHistory: `catalog.ObjectHistory Bucket.IsProtected`,
 		datakind.Services:      `Site.Service Service.RedirectURIs Service.IsPublicClient Service.LogoutURIs Service.HonorsScopes`,
 		datakind.Programs:      `Service.Program`,

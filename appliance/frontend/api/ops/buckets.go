@@ -102,7 +102,7 @@ func toAPIBucket(b bucket.Bucket, logins map[ident.AccountID]string) api.Bucket 
 	out := api.Bucket{
 		Name: b.Name, OwnerLogin: logins[b.OwnerID], Members: map[string]string{}, CreatedAt: b.CreatedAt,
 		IsProtected: b.IsProtected, IsService: b.IsService, IsDeleted: !b.DeletedAt.IsZero(),
-		PublicPrefixes: b.PublicPrefixes, CORSOrigins: b.CORSOrigins(),
+		PublicPrefixes: b.PublicPrefixes, IsListable: b.IsListable, CORSOrigins: b.CORSOrigins(),
 	}
 	for _, m := range b.Members {
 		out.Members[logins[m.Account]] = bucket.RoleName(m.Permission)
@@ -148,7 +148,7 @@ func (s Buckets) manageObjects(ctx context.Context, by api.Caller, in api.Bucket
 
 func (s Buckets) setPublic(ctx context.Context, by api.Caller, in api.BucketPublicRequest) error {
 	return s.manageObjects(ctx, by, in.BucketRequest, func(ctx context.Context, user ident.AccountID, name string) error {
-		err := s.Buckets.SetPublic(ctx, user, name, in.Prefixes)
+		err := s.Buckets.SetPublic(ctx, user, name, in.Prefixes, in.IsListable)
 		auditFor(s.Audit, by, user).RecordCommand(err, user, audit.AccessChanged, name)
 		return err
 	})

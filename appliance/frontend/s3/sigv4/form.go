@@ -2,8 +2,6 @@ package sigv4
 
 import (
 	"crypto/hmac"
-	"crypto/sha1"
-	"encoding/base64"
 	"encoding/hex"
 	"strings"
 
@@ -28,9 +26,7 @@ func FormAccessKeyID(fields map[string]string) (string, error) {
 
 // VerifyForm checks that the policy of a form was signed with secret.
 func VerifyForm(fields map[string]string, secret string) error {
-	mac := hmac.New(sha1.New, []byte(secret))
-	mac.Write([]byte(fields["policy"]))
-	claimed, want := fields["signature"], base64.StdEncoding.EncodeToString(mac.Sum(nil))
+	claimed, want := fields["signature"], signV2(secret, fields["policy"])
 	if _, scope, ok := strings.Cut(fields["x-amz-credential"], "/"); ok {
 		claimed, want = fields["x-amz-signature"], hex.EncodeToString(hmacSHA256(signingKey(secret, scope), fields["policy"]))
 	}

@@ -1,5 +1,6 @@
 // Package sigv4 verifies AWS Signature Version 4 as S3 uses it: in the Authorization header, in a
-// presigned URL, and in the chunks of a request body. Its errors carry S3 error codes.
+// presigned URL, and in the chunks of a request body. It also verifies the older version 2. Its
+// errors carry S3 error codes.
 package sigv4
 
 import (
@@ -37,35 +38,56 @@ func IsSigned(r *http.Request) bool {
 type Signature struct {
 	AccessKeyID string
 	Region      string
-	Query       url.Values // the query parameters that the signature covers
+	IsPresigned bool
+	Query       url.Values // version 4 covers all of these parameters, and version 2 only some
 
 	request       *http.Request
 	signedAt      time.Time
-	lifetime      time.Duration // zero unless the request is presigned
-	scope         string        // DATE/REGION/s3/aws4_request
+	expiresAt     time.Time // zero unless the request is presigned
+	scope         string    // DATE/REGION/s3/aws4_request
 	signedHeaders []string
 	payloadHash   string // a SHA-256 hash in hex, or the name of another payload form
 	value         string
 	signingKey    []byte // set by Verify
+
+	v2Lines []string // the string to sign without its resource; nil for version 4
 }
 
-// Parse extracts the signature from a request.
-func Parse(r *http.Request) (*Signature, error) {
+// IsHeaderParam reports whether a query parameter is a header that presigning has moved there.
+func IsHeaderParam(name string) bool {
+	name = strings.ToLower(name)
+	return strings.HasPrefix(name, "x-amz-") || name == "content-type" || name == "content-md5"
+}
+
+// ParseQuery parses the query of a request, in which a semicolon is an ordinary character.
+func ParseQuery(r *http.Request) (url.Values, error) {
 	query, err := url.ParseQuery(strings.ReplaceAll(r.URL.RawQuery, ";", "%3B"))
 	if err != nil {
 		return nil, s3error.InvalidURI.Withf("The query string is not correctly escaped.")
 	}
+	return query, nil
+}
+
+// Parse extracts the signature from a request.
+func Parse(r *http.Request) (*Signature, error) {
+	query, err := ParseQuery(r)
+	if err != nil {
+		return nil, err
+	}
 	s := &Signature{request: r, Query: query, payloadHash: r.Header.Get("X-Amz-Content-Sha256")}
 	scheme, fields, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	s.IsPresigned = query.Has("X-Amz-Algorithm") || query.Has("AWSAccessKeyId")
 	switch {
-	case scheme == algorithm && query.Has("X-Amz-Algorithm"):
+	case (scheme == algorithm || scheme == "AWS") && s.IsPresigned:
 		return nil, s3error.InvalidArgument.Withf("Sign a request in the header or in the query, but not in both.")
 	case scheme == algorithm:
 		return s, s.parseHeader(fields)
 	case query.Get("X-Amz-Algorithm") == algorithm:
 		return s, s.parseQuery()
+	case scheme == "AWS" || query.Has("AWSAccessKeyId"):
+		return s, s.parseV2(fields)
 	case IsSigned(r):
-		return nil, s3error.InvalidRequest.Withf("Please use AWS4-HMAC-SHA256 (Signature Version 4). In boto3 and the AWS CLI, set signature_version to s3v4.")
+		return nil, s3error.InvalidRequest.Withf("Please use AWS4-HMAC-SHA256 (Signature Version 4).")
 	}
 	return nil, s3error.AccessDenied.Withf("This request needs an access key.")
 }
@@ -94,13 +116,15 @@ func (s *Signature) parseHeader(list string) (err error) {
 func (s *Signature) parseQuery() error {
 	q := s.Query
 	seconds, err := strconv.ParseInt(q.Get("X-Amz-Expires"), 10, 32)
-	if s.lifetime = time.Duration(seconds) * time.Second; err != nil || s.lifetime <= 0 || s.lifetime > maxPresignedLifetime {
+	lifetime := time.Duration(seconds) * time.Second
+	if err != nil || lifetime <= 0 || lifetime > maxPresignedLifetime {
 		return s3error.AuthorizationQueryParametersError.Withf("X-Amz-Expires must be between 1 and %.0f seconds.", maxPresignedLifetime.Seconds())
 	}
 	s.signedAt, err = time.Parse(timeFormat, q.Get("X-Amz-Date"))
 	if err != nil || !s.setFields(q.Get("X-Amz-Credential"), q.Get("X-Amz-SignedHeaders"), q.Get("X-Amz-Signature")) {
 		return s3error.AuthorizationQueryParametersError.Withf("A presigned URL needs a date, %s.", requiredFields)
 	}
+	s.expiresAt = s.signedAt.Add(lifetime)
 	q.Del("X-Amz-Signature")
 	if !s.coversHeader("x-amz-content-sha256") {
 		s.payloadHash = cmp.Or(q.Get("X-Amz-Content-Sha256"), unsignedPayload)
@@ -130,10 +154,13 @@ func (s *Signature) coversHeader(name string) bool {
 func (s *Signature) timestamp() string { return s.signedAt.UTC().Format(timeFormat) }
 
 // Verify checks that the request was signed with secret, and that the signature is valid at the
-// time now. It does not check the body; see [Signature.OpenPayload].
-func (s *Signature) Verify(secret string, now time.Time) error {
+// time now. hostBucket is the bucket that the host name addresses, if any. Verify does not check the
+// body; see [Signature.OpenPayload].
+func (s *Signature) Verify(secret, hostBucket string, now time.Time) error {
 	if err := s.checkTime(now); err != nil {
 		return err
+	} else if s.v2Lines != nil {
+		return s.verifyV2(secret, hostBucket)
 	}
 	// Otherwise the holder of an upload link could add x-amz-copy-source and copy any object.
 	for name := range s.request.Header {
@@ -166,11 +193,11 @@ func signingKey(secret, scope string) []byte {
 
 func (s *Signature) checkTime(now time.Time) error {
 	switch age := now.Sub(s.signedAt); {
-	case s.lifetime == 0 && age.Abs() > maxClockSkew:
+	case !s.IsPresigned && age.Abs() > maxClockSkew:
 		return s3error.RequestTimeTooSkewed.Withf("The client's clock is off by more than %v. The time is %s.", maxClockSkew, now.UTC().Format(time.RFC3339))
 	case age < -maxClockSkew:
 		return s3error.AccessDenied.Withf("Request is not valid yet")
-	case s.lifetime != 0 && age > s.lifetime:
+	case s.IsPresigned && now.After(s.expiresAt):
 		return s3error.AccessDenied.Withf("Request has expired")
 	}
 	return nil

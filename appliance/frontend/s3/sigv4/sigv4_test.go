@@ -58,7 +58,7 @@ func verify(request string, age time.Duration) (string, error) {
 	}
 	s, err := Parse(r)
 	if err == nil {
-		err = s.Verify(exampleSecret, exampleTime.Add(age))
+		err = s.Verify(exampleSecret, "", exampleTime.Add(age))
 	}
 	if err != nil {
 		return "", err
@@ -92,7 +92,7 @@ func TestVerify_RejectsAlteredRequests(t *testing.T) {
 		{presignedRequest, "GET", "PUT", 0, s3error.SignatureDoesNotMatch},
 		{presignedRequest, "/test", "//test", 0, s3error.SignatureDoesNotMatch},
 		{presignedRequest, "Host:", "x-amz-copy-source: a/b\nHost:", 0, s3error.AccessDenied},
-		{presignedRequest, "X-Amz-Algorithm", "AWSAccessKeyId", 0, s3error.InvalidRequest},
+		{presignedRequest, "X-Amz-Algorithm", "AWSAccessKeyId", 0, s3error.AccessDenied},
 		{chunkedRequest, "", "", 16 * time.Minute, s3error.RequestTimeTooSkewed},
 		{chunkedRequest, "host;", "", 0, s3error.AuthorizationHeaderMalformed},
 		{chunkedRequest, "aaaaa", "aaaab", 0, s3error.SignatureDoesNotMatch},

@@ -103,7 +103,7 @@ func (p *Pages) describeBackup(q *page.Request, b bucket.Bucket) string {
 
 var lineBreaks = regexp.MustCompile(`[\r\n][\s\pZ]*`)
 
-func applyBucketForm(q *page.Request, f *page.Form) error {
+func (p *Pages) applyBucketForm(q *page.Request, f *page.Form) error {
 	in := api.BucketRequest{Bucket: q.R.PathValue("bucket")}
 	next := Path + "/" + in.Bucket
 	switch action := f.Get("what"); action {
@@ -111,10 +111,12 @@ func applyBucketForm(q *page.Request, f *page.Form) error {
 		op := api.ProtectBucket
 		op.NeedsPassword = action == "unprotect"
 		return redirectIfDone(q, page.Run(q, op, api.ProtectBucketRequest{BucketRequest: in, On: action == "protect"}), next, "bucket.saved")
-	case "public", "private":
+	case "public", "private", "unlist":
 		change := api.BucketPublicRequest{BucketRequest: in}
 		if action == "public" { // an empty field gives the empty prefix, but an empty line does not
-			change.Prefixes = lineBreaks.Split(f.Get("prefixes"), -1)
+			change.Prefixes, change.IsListable = lineBreaks.Split(f.Get("prefixes"), -1), f.Get("listable") != ""
+		} else if action == "unlist" {
+			change.Prefixes = p.Buckets.Local(in.Bucket).PublicPrefixes
 		}
 		return redirectIfDone(q, page.Run(q, api.SetBucketPublic, change), next, "bucket.saved")
 	case "cors":

@@ -42,7 +42,7 @@ func (p *Pages) Routes() page.Routes {
 		"GET /buckets":                 func(q *page.Request) error { return p.renderList(q, q.NewForm()) },
 		"POST /buckets":                formHandler(p.applyListForm, p.renderList),
 		"GET /buckets/{bucket}":        func(q *page.Request) error { return p.renderBucket(q, q.NewForm()) },
-		"POST /buckets/{bucket}":       formHandler(applyBucketForm, p.renderBucket),
+		"POST /buckets/{bucket}":       formHandler(p.applyBucketForm, p.renderBucket),
 		"GET /buckets/{bucket}/object": p.handleDownload,
 	}, Keeper: map[string]page.Handler{"POST /buckets-left": formHandler(p.resolveOrphan, p.renderList)}}
 }
