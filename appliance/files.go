@@ -18,7 +18,7 @@ import (
 // filesFeature lists, exports and rewinds the files of users.
 func (a *Appliance) filesFeature() feature {
 	shared, source := a.frontendServices, export.Source{Spaces: &a.spaceProvider, Buckets: a.Buckets(), Organizer: a.frontendServices.organizer}
-	source.Programs = export.Programs{Services: a.Services(), Space: a.raftNode.Space, TempDir: a.dataPath}
+	source.Programs = export.Programs{Services: a.Services(), Space: a.raftNode.Space, TempDir: a.dataPath, HasRoom: a.hasRoom}
 	if a.servesHTTP() {
 		a.pages.FilePages = filesui.New(filesui.Config{
 			SpaceOpener: a.spaceProvider, AccountLister: a.circle, Status: a.statusMonitor, TrashPurger: a.trashPurger(), Authenticator: a.authenticator, Albums: new(a.Albums()), Sites: new(a.Sites()),

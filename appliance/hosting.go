@@ -26,7 +26,7 @@ func (a *Appliance) newProgramHost() *hosting.Host {
 		Registry: a.Services(), CircleChanged: a.raftNode.CircleChanged, CircleBarrier: a.raftNode.ReadBarrier,
 		Keeper: func() ident.AccountID { return a.ownRosterEntry().KeeperID },
 		Store:  func(id ident.ShardID) objects.Store { return serviceregistry.Objects(a.raftNode.Space(id)) },
-		Attach: a.serviceHost.Attach,
+		Attach: a.serviceHost.Attach, LastLockout: func() uint64 { return a.circle.Roster().LastLockoutRev() },
 		Addresses: func(s serviceregistry.Service) (origin, issuer string, err error) {
 			_, _, err = a.gateway.DomainManager.Settings()
 			return a.serviceOrigin(s.Site), a.oidcIssuer(), err
@@ -40,18 +40,16 @@ func (a *Appliance) newProgramHost() *hosting.Host {
 func (a *Appliance) newProgramManager() *program.Manager {
 	return program.New(program.Config{
 		Services: a.Services(), Host: a.programHost, ViewCircleState: a.raftNode.ViewCircleState, TempDir: a.dataPath, Logger: a.log,
-		Store: func(id ident.ShardID) objects.Store { return serviceregistry.Objects(a.raftNode.Space(id)) },
-		SetAsideData: func(ctx context.Context, id ident.ShardID) ([]serviceregistry.SetAsideData, error) {
-			return serviceregistry.ListSetAsideData(ctx, a.raftNode.Space(id))
-		},
-		Issuer: a.oidcIssuer,
-		Origin: func(s serviceregistry.Service) string { return a.serviceOrigin(s.Site) },
-		HasRoom: func(bytes int64) bool {
-			free, err := a.freeSpace()
-			return err != nil || free-bytes > facts.DiskReserveBytes
-		},
+		Space: a.raftNode.Space, HasRoom: a.hasRoom, Issuer: a.oidcIssuer,
+		Origin:   func(s serviceregistry.Service) string { return a.serviceOrigin(s.Site) },
 		LogEvent: func(ctx context.Context, e circlestate.Event) error { return a.statusMonitor.LogEvent(ctx, e) },
 	})
+}
+
+// hasRoom reports whether the box's disk can take that many more bytes.
+func (a *Appliance) hasRoom(bytes int64) bool {
+	free, err := a.freeSpace()
+	return err != nil || free-bytes > facts.DiskReserveBytes
 }
 
 func (a *Appliance) hostingMachine() hosting.Machine {

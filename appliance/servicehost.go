@@ -26,11 +26,10 @@ func (a *Appliance) servicesFeature() feature {
 		operations: append(services.Operations(), ops.Programs{Services: services, Manager: a.programManager}.Operations()...),
 		services:   []service{{name: "OpenID Connect key", run: a.oidcProvider.Run}},
 	}
-	f.services = append(f.services, service{name: "client secrets", run: func(ctx context.Context) error {
-		isLeader := func(ctx context.Context) bool { return a.gateway.CircleLeader(ctx) == a.boxIdentity.ID }
-		return a.Services().RenewClientSecrets(ctx, isLeader, a.log)
-	}})
+	isLeader := func(ctx context.Context) bool { return a.gateway.CircleLeader(ctx) == a.boxIdentity.ID }
+	f.services = append(f.services, service{name: "client secrets", run: func(ctx context.Context) error { return a.Services().RenewClientSecrets(ctx, isLeader, a.log) }})
 	if !a.boxIdentity.IsKeyless {
+		f.services = append(f.services, service{name: "unused images", run: func(ctx context.Context) error { return a.programManager.PruneImages(ctx, isLeader) }})
 		pages := &servicesui.Pages{Services: a.serviceConsole()}
 		f.jobs = append(f.jobs, a.programHost.Run) // as a job, it can save the programs' data during shutdown
 		f.pages = []page.Routes{pages.Routes(), pages.ProgramRoutes(), siteloginui.AuthorizeRoutes(a.oidcProvider)}

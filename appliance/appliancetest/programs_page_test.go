@@ -4,6 +4,8 @@ package appliancetest_test
 
 import (
 	"archive/tar"
+	"bytes"
+	"errors"
 	"io"
 	"net/http"
 	"slices"
@@ -18,13 +20,16 @@ import (
 	"redhen/appliance/feature/service"
 	"redhen/appliance/feature/service/hosting"
 	"redhen/appliance/feature/service/hosting/hostingtest"
+	"redhen/appliance/feature/service/image"
 	"redhen/appliance/feature/service/image/imagetest"
+	"redhen/appliance/feature/service/snapshot"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/eventlog"
 	"redhen/appliance/health/facts"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/testtier/testkit"
+	"redhen/provision/wire"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -152,6 +157,55 @@ func TestProgramPages_RefuseADownloadThatCouldFillTheDisk(t *testing.T) {
 		e.mill.FreeSpace = func() (int64, error) { return facts.DiskReserveBytes + 512<<20, nil }
 		e.mill.Start()
 		e.mill.LoggedInBrowser("anna").Get("/services/notes/data").WantText("@program.error.no-room")
+		user := newDataUser(t, e.mill, "anna")
+		path := user.call("GET /v1/spaces/notes/tree?path=/program", "").Matches(`"path": ?"([^"]+)",\s*"name": ?"data.tar"`)[0]
+		user.call("GET /v1/spaces/notes/file?path="+path, "").WantStatus(409).WantHTML("no-room")
+	})
+}
+
+func TestProgramPages_LoserOfTwoInstallationsChangesNothing(t *testing.T) {
+	archive := imagetest.Archive(t, notesImage(t, "amd64", "first", "80"))
+	withProgramCircle(t, func(t *testing.T, e programEnv) {
+		prepare := func(audience string) api.Job[api.ProgramProgress] {
+			r := api.ProgramRequest{Service: "notes", As: "anna", Audience: audience}
+			return atSocket(t, e.mill, api.UploadProgram.Job(), api.NewUploadProgramRequest(r, bytes.NewReader(archive)))
+		}
+		winner, loser := prepare("managers"), prepare("public")
+		_, err := winner(t.Context(), func(api.ProgramProgress) {})
+		must(t, err)
+		_, err = loser(t.Context(), func(api.ProgramProgress) {})
+		if s := testkit.Value(e.mill.Services().ByName("notes")); err == nil || s.AudienceName() != "managers" {
+			t.Errorf("the audience is %s after the error %v", s.AudienceName(), err)
+		}
+		e.oak.Stop()
+		e.anna.Get("/services/notes").WantText("@program.status.unknown")
+	})
+}
+
+func TestPrograms_UnusedImagesAreDeletedWithoutARun(t *testing.T) {
+	withDatedCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+		t, box := v.t, boxes[0]
+		h := createHostedRecords(t, box, mustAccountID(t, box, "anna"), "notes")
+		digests := map[string]string{}
+		for _, name := range []string{"earlier", "current", "unused"} {
+			archive := imagetest.Archive(t, notesImage(t, "amd64", name))
+			digests[name] = testkit.Value(image.Import(t.Context(), h.store(box), bytes.NewReader(archive), t.TempDir(), image.Options{})).Digest
+		}
+		dir := t.TempDir()
+		replica := snapshot.Open(h.store(box), snapshot.Dir{Path: dir + "/volumes", SpoolDir: dir, Sync: func() error { return nil }})
+		defer replica.Close()
+		must(t, errors.Join(replica.CatchUp(t.Context()), replica.MarkDirty()))
+		testkit.Value(replica.Save(t.Context(), h.store(box), nil, snapshot.Label{Settings: wire.MustMarshal(circlestate.Program{Image: digests["earlier"]})}))
+		must(t, h.edit(box, func(p *circlestate.Program) { p.Image, p.IsStopped = digests["current"], true }))
+		box.Stop()
+		time.Sleep(25 * time.Hour)
+		box.Start()
+		time.Sleep(11 * time.Minute)
+		for name, digest := range digests {
+			if _, err := image.Load(t.Context(), h.store(box), digest); (err != nil) != (name == "unused") {
+				t.Errorf("the %s image: %v", name, err)
+			}
+		}
 	})
 }
 
@@ -232,8 +286,8 @@ func TestProgramPages_RefuseWithoutLeavingAService(t *testing.T) {
 
 		// Ben has the socket of his box, and acts in Anna's name.
 		e.WaitSettled()
-		stop := api.UpdateProgramRequest{Service: "notes", As: "anna", ProgramSettings: service.ProgramSettings{IsStopped: new(true)}}
-		_, err = atSocket(t, e.oak, api.UpdateProgram.Job(), stop)(t.Context(), func(api.ProgramProgress) {})
+		stop := api.ProgramRequest{Service: "notes", IsUpdate: true, As: "anna", ProgramSettings: service.ProgramSettings{IsStopped: new(true)}}
+		_, err = atSocket(t, e.oak, api.InstallProgram.Job(), stop)(t.Context(), func(api.ProgramProgress) {})
 		testkit.Must(t, err)
 		e.anna.WaitForText("/", "@audit.program")
 	})

@@ -19,6 +19,7 @@ import (
 	"redhen/appliance/feature/service/settingtext"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n/userinput"
+	"redhen/provision/text/charset"
 )
 
 // hostedServiceCommands returns the subcommands of "service" for programs that the boxes run.
@@ -30,7 +31,7 @@ func (a *app) hostedServiceCommands() []*cobra.Command {
 		managerCommand("start NAME", "Start a hosted service that was stopped", a.stopService(false, "%s is starting.")),
 		managerCommand("log NAME", "Print the recent output of a hosted service", a.printServiceLog),
 		a.serviceExecCommand(), a.serviceHistoryCommand(), a.serviceDownloadCommand(),
-		managerCommand("rollback NAME SNAPSHOT", "Return a hosted service to a snapshot, given by its ID or by an age such as 2h", a.rollBackService),
+		managerCommand("rollback NAME ID", "Return a hosted service to a snapshot from its history", a.rollBackService),
 		a.serviceHostingCommand(),
 		keeperCommand("allow NAME", "Allow a hosted service to run on this box, with your internet address and this box's kernel", a.allowHosting),
 		keeperCommand("withdraw NAME", "Decline or end the hosting of a service on this box", a.withdrawHosting),
@@ -61,7 +62,7 @@ func commandWithProgramArgs(use, short string, run func(ctx context.Context, as,
 
 // programFlags holds the flags of "service install" and "service update".
 type programFlags struct {
-	api.InstallProgramRequest
+	api.ProgramRequest
 	archive, port, memory, disk string
 	env, secretEnv              []string
 	envFile, secretEnvFile      string
@@ -71,11 +72,11 @@ type programFlags struct {
 func (a *app) programCommand(verb, short string) (cmd *cobra.Command) {
 	var f programFlags
 	cmd = commandWithProgramArgs(verb+" NAME [-- ARGUMENT...]", short, func(ctx context.Context, as, name string, args []string) error {
-		f.Service, f.As, f.Args = name, as, args
+		f.Service, f.As, f.Args, f.IsUpdate = name, as, args, verb == "update"
 		if err := a.parseProgramFlags(cmd, &f); err != nil {
 			return err
 		}
-		return a.sendProgram(ctx, f, verb == "update")
+		return a.sendProgram(ctx, f)
 	})
 	cmd.Long = short + ". The arguments replace the image's command.\n" +
 		"Variables and arguments can contain ${REDHEN_URL}, ${REDHEN_ISSUER}, ${REDHEN_CLIENT_ID} and\n${REDHEN_CLIENT_SECRET}."
@@ -159,10 +160,10 @@ func readVariables(file string) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	return settingtext.ParseVariables(strings.TrimPrefix(string(text), "\ufeff"))
+	return settingtext.ParseVariables(charset.Detect(text).Decode(text)) // PowerShell writes UTF-16
 }
 
-func (a *app) sendProgram(ctx context.Context, f programFlags, isUpdate bool) (err error) {
+func (a *app) sendProgram(ctx context.Context, f programFlags) (err error) {
 	reportedAt := time.Now()
 	report := func(p api.ProgramProgress) {
 		if !a.jsonOutput && time.Since(reportedAt) >= importProgressInterval {
@@ -171,8 +172,9 @@ func (a *app) sendProgram(ctx context.Context, f programFlags, isUpdate bool) (e
 		}
 	}
 	var last api.ProgramProgress
-	switch {
-	case f.archive != "":
+	if f.archive == "" {
+		last, err = api.InstallProgram.Call(ctx, a.apiClient(), f.ProgramRequest, report)
+	} else {
 		archive, openErr := os.Open(f.archive)
 		if openErr != nil {
 			return &usageError{openErr}
@@ -182,11 +184,7 @@ func (a *app) sendProgram(ctx context.Context, f programFlags, isUpdate bool) (e
 			return &usageError{fmt.Errorf("%s is a folder, so pack it with tar first", f.archive)}
 		}
 		f.Image = filepath.Base(f.archive)
-		last, err = api.UploadProgram.Call(ctx, a.apiClient(), api.NewUploadProgramRequest(f.InstallProgramRequest, isUpdate, archive), report)
-	case isUpdate:
-		last, err = api.UpdateProgram.Call(ctx, a.apiClient(), api.UpdateProgramRequest{Service: f.Service, As: f.As, ProgramSettings: f.ProgramSettings}, report)
-	default:
-		last, err = api.InstallProgram.Call(ctx, a.apiClient(), f.InstallProgramRequest, report)
+		last, err = api.UploadProgram.Call(ctx, a.apiClient(), api.NewUploadProgramRequest(f.ProgramRequest, archive), report)
 	}
 	if err != nil {
 		return err
@@ -201,7 +199,7 @@ func writeProgram(row func(label, value string), name string, p *service.Program
 		row("Warning", warning)
 	}
 	for _, b := range p.Boxes {
-		if b.NeedsConsent || b.State == "not-allowed" && b.Problem == "" {
+		if b.AwaitsAnswer() {
 			b.Status += " Its keeper can run: redhen service allow " + name
 		} else if b.Detail != "" {
 			b.Status += " (" + b.Detail + ")"
@@ -216,8 +214,8 @@ func writeProgram(row func(label, value string), name string, p *service.Program
 
 func (a *app) stopService(isStopped bool, done string) func(context.Context, string, []string) error {
 	return func(ctx context.Context, as string, args []string) error {
-		r := api.UpdateProgramRequest{Service: args[0], As: as, ProgramSettings: service.ProgramSettings{IsStopped: &isStopped}}
-		return a.printSuccessIfOK(api.UpdateProgram.Run(ctx, a.apiClient(), r, func(api.ProgramProgress) {}), done, args[0])
+		r := api.ProgramRequest{Service: args[0], As: as, IsUpdate: true, ProgramSettings: service.ProgramSettings{IsStopped: &isStopped}}
+		return a.printSuccessIfOK(api.InstallProgram.Run(ctx, a.apiClient(), r, func(api.ProgramProgress) {}), done, args[0])
 	}
 }
 
@@ -324,7 +322,7 @@ func (a *app) serviceDownloadCommand() *cobra.Command {
 		}
 		return a.printSuccess("Saved the data of %s in %s.", args[0], args[1])
 	})
-	cmd.Flags().StringVar(&r.Snapshot, "snapshot", "", "`ID` of a snapshot, or an age such as 2h (by default the newest)")
+	cmd.Flags().StringVar(&r.Snapshot, "snapshot", "", "`ID` of a snapshot (by default the newest)")
 	return cmd
 }
 

@@ -6,9 +6,13 @@ import (
 	"time"
 
 	"redhen/appliance/feature/service/preset"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )
+
+// ErrNoRoom means that this box's disk cannot take the temporary file for a download of a snapshot.
+var ErrNoRoom = i18n.Conflict("no-room", "program.error.no-room")
 
 // ProgramSettings holds settings for the program of a hosted service. A missing field leaves its
 // setting as it is. At installation it takes the value from the preset or the image.
@@ -74,6 +78,14 @@ func (b BoxOverview) IsAllowed() bool {
 	return b.State != "not-allowed" && b.State != "declined" && b.State != "offline"
 }
 
+// CanBeAllowed reports whether the box could host the service as asked, if its keeper agreed.
+func (b BoxOverview) CanBeAllowed() bool { return b.NeedsConsent || !b.IsAllowed() && b.Problem == "" }
+
+// AwaitsAnswer is like CanBeAllowed, but false if the keeper has declined or the box is offline.
+func (b BoxOverview) AwaitsAnswer() bool {
+	return b.NeedsConsent || b.State == "not-allowed" && b.Problem == ""
+}
+
 // HostingOverview is what the keeper of a box sees of a hosted service.
 type HostingOverview struct {
 	Name      string   `json:"name"`
@@ -84,11 +96,6 @@ type HostingOverview struct {
 	BoxOverview
 
 	ManagerIDs []ident.AccountID `json:"-"`
-}
-
-// AwaitsAnswer reports whether the box could host the service as asked, if its keeper agreed.
-func (h HostingOverview) AwaitsAnswer() bool {
-	return h.NeedsConsent || h.State == "not-allowed" && h.Problem == ""
 }
 
 // Snapshot describes a saved state of a hosted service's data.
@@ -127,10 +134,13 @@ func (r Registry) CheckInstall(user ident.AccountID, name string, c Change) erro
 	return nil
 }
 
-// Discard deletes a service at once and frees its name, unless it has a program. It is for a service
-// that was created for an installation that has failed.
+// Discard deletes a service at once and frees its name, unless it has a program or a runner. It is
+// for a service that was created for an installation that has failed.
 func (r Registry) Discard(ctx context.Context, user ident.AccountID, s Service) error {
 	if now, err := r.Lookup(user, s.Name); err != nil || now.ID != s.ID || now.IsHosted() {
+		return err
+	}
+	if err := r.CheckInstall(user, s.Name, Change{}); err != nil {
 		return err
 	}
 	if err := r.Remove(ctx, user, s.Name); err != nil {

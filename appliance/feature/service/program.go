@@ -17,6 +17,19 @@ import (
 // IsHosted reports whether the boxes run the service's program.
 func (s Service) IsHosted() bool { return s.Program != nil }
 
+// Variables returns the plain variables of a hosted service, and the names of its secret ones.
+func (s Service) Variables() (plain map[string]string, secretNames []string) {
+	plain, secretNames = map[string]string{}, []string{}
+	for _, v := range s.Program.Env {
+		if v.IsSecret {
+			secretNames = append(secretNames, v.Name)
+		} else {
+			plain[v.Name] = v.Value
+		}
+	}
+	return plain, secretNames
+}
+
 // SetProgram installs or changes the program of a service that the user manages. The function change
 // edits a copy of the current program, or the zero value, and may be called more than once.
 //

@@ -9,13 +9,11 @@ import (
 )
 
 var (
-	// InstallProgram stores a container image and makes it the program of a service, which it creates
-	// if necessary. It stops, and leaves no new service, if the client disconnects.
-	InstallProgram = StreamOp[InstallProgramRequest, ProgramProgress]{Route: "POST /v1/services/{service}/program", Access: User}
-	// UpdateProgram changes the image or the settings of a hosted service, or stops or starts it.
-	UpdateProgram = StreamOp[UpdateProgramRequest, ProgramProgress]{Route: "PUT /v1/services/{service}/program", Access: User}
-	// UploadProgram is like InstallProgram or UpdateProgram for an image in an archive. The body is the
-	// JSON of their request, followed at once by the archive.
+	// InstallProgram installs or updates the program of a service, which it creates if necessary. It
+	// stops, and leaves no new service, if the client disconnects.
+	InstallProgram = StreamOp[ProgramRequest, ProgramProgress]{Route: "POST /v1/services/{service}/program", Access: User}
+	// UploadProgram does the same with an image in an archive. The body is the JSON of InstallProgram's
+	// request, followed at once by the archive.
 	UploadProgram = StreamOp[UploadProgramRequest, ProgramProgress]{Route: "PUT /v1/services/{service}/archive", Access: User}
 	// ListSnapshots lists the saved states of a hosted service, newest first.
 	ListSnapshots = Op[SnapshotListRequest, []service.Snapshot]{Route: "GET /v1/services/{service}/snapshots", Access: User}
@@ -36,20 +34,14 @@ var (
 	WithdrawHosting = Op[WithdrawHostingRequest, None]{Route: "DELETE /v1/hosting/{service}", Access: BoxKeeper}
 )
 
-// InstallProgramRequest describes a new hosted service.
-type InstallProgramRequest struct {
-	Service string `json:"-" path:"service"`
-	As      string `json:"-" query:"as" self:"true"` // the login name of the user who acts
+// ProgramRequest installs or updates the program of a service.
+type ProgramRequest struct {
+	Service  string `json:"-" path:"service"`
+	As       string `json:"-" query:"as" self:"true"` // the login name of the user who acts
+	IsUpdate bool   `json:"-" query:"update"`         // changes, stops or starts an installed program
 	service.ProgramSettings
-	Preset   string `json:"preset,omitempty"`   // gitea, gotosocial or vaultwarden
+	Preset   string `json:"preset,omitempty"`   // gitea, gotosocial or vaultwarden; not for an update
 	Audience string `json:"audience,omitempty"` // managers, circle or public; a preset implies public
-}
-
-// UpdateProgramRequest changes a hosted service.
-type UpdateProgramRequest struct {
-	Service string `json:"-" path:"service"`
-	As      string `json:"-" query:"as" self:"true"` // the login name of the user who acts
-	service.ProgramSettings
 }
 
 // UploadProgramRequest installs or updates a program from an archive.
@@ -79,11 +71,9 @@ type SnapshotListRequest struct {
 
 // SnapshotRequest names a snapshot of a hosted service.
 type SnapshotRequest struct {
-	Service string `json:"-" path:"service"`
-	As      string `json:"-" query:"as" self:"true"` // the login name of the user who acts
-	// Snapshot is an ID, an age such as 2h, or a time in the format of RFC 3339. A download may omit
-	// it for the newest.
-	Snapshot string `json:"-" query:"snapshot"`
+	Service  string `json:"-" path:"service"`
+	As       string `json:"-" query:"as" self:"true"` // the login name of the user who acts
+	Snapshot string `json:"-" query:"snapshot"`       // its ID; a download may omit it for the newest
 }
 
 // ExecRequest describes a command to run in a container.
@@ -108,7 +98,7 @@ type WithdrawHostingRequest struct {
 }
 
 // NewUploadProgramRequest returns the request that carries out r with the image in an archive.
-func NewUploadProgramRequest(r InstallProgramRequest, isUpdate bool, archive io.Reader) UploadProgramRequest {
+func NewUploadProgramRequest(r ProgramRequest, archive io.Reader) UploadProgramRequest {
 	settings, _ := json.Marshal(r) // its types always encode
-	return UploadProgramRequest{r.Service, r.As, isUpdate, Upload{Content: io.MultiReader(bytes.NewReader(settings), archive)}}
+	return UploadProgramRequest{r.Service, r.As, r.IsUpdate, Upload{Content: io.MultiReader(bytes.NewReader(settings), archive)}}
 }

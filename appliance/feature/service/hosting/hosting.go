@@ -41,6 +41,8 @@ type Config struct {
 	CircleBarrier func(context.Context) error
 	Keeper        func() ident.AccountID
 	Store         func(ident.ShardID) objects.Store
+	// LastLockout returns a number that changes with each theft and split.
+	LastLockout func() uint64
 	// Attach makes this box a runner of a service.
 	Attach func(Attachment) Runner
 	// Addresses returns the origin of a service and the OpenID Connect issuer.
@@ -143,8 +145,8 @@ func (h *Host) reconcile(ctx context.Context, workers *sync.WaitGroup) {
 	defer h.mu.Unlock()
 	for id, w := range h.workers {
 		t, ok := targets[id]
-		if w.isUnwanted.Store(!ok || !t.shouldRun()); w.isUnwanted.Load() {
-			w.stop()
+		if w.isUnwanted.Store(!ok || !t.shouldRun()); w.isUnwanted.Load() || w.lockout != h.cfg.LastLockout() {
+			w.stop() // after a lockout, a new worker starts, with an S3 secret that the other box never had
 		} else {
 			w.setTarget(t)
 		}

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"redhen/appliance/feature/service/image"
 	"redhen/appliance/feature/service/objects"
 	"redhen/appliance/feature/service/snapshot"
 )
@@ -101,28 +100,10 @@ func (e *execution) keepHouse(ctx context.Context) {
 		e.update(func() { e.status.BytesOutsideVolumes = outside })
 		err := e.copy.replica.WriteBase(ctx, e.fenced)
 		if time.Since(lastPrune) > pruneInterval {
-			lastPrune, err = time.Now(), errors.Join(err, e.prune(ctx))
+			lastPrune, err = time.Now(), errors.Join(err, snapshot.Prune(ctx, e.fenced, time.Now()))
 		}
 		if err != nil && ctx.Err() == nil {
 			e.log.Debug("cannot shorten the history of the service", "err", err)
 		}
 	}
-}
-
-// prune deletes old snapshots, and the images that only they needed.
-func (e *execution) prune(ctx context.Context) error {
-	if err := snapshot.Prune(ctx, e.fenced, time.Now()); err != nil {
-		return err
-	}
-	history, err := snapshot.History(ctx, e.fenced)
-	if err != nil {
-		return err
-	}
-	keep := []string{e.target.Service.Program.Image, e.worker.target.Load().Service.Program.Image}
-	for _, label := range snapshot.Labels(history) {
-		if p, err := DecodeLabel(label); err == nil {
-			keep = append(keep, p.Image)
-		}
-	}
-	return image.Prune(ctx, e.fenced, keep)
 }

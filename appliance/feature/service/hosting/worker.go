@@ -37,6 +37,7 @@ type worker struct {
 	shutdown context.Context // done when the box stops
 	ctx      context.Context // also done when the box no longer hosts the service
 	stop     context.CancelFunc
+	lockout  uint64 // Config.LastLockout when the worker started
 	output   *logBuffer
 	log      *slog.Logger
 
@@ -62,7 +63,7 @@ type worker struct {
 
 func newWorker(shutdown context.Context, cfg *Config, t target, output *logBuffer) *worker {
 	w := &worker{
-		cfg: cfg, id: t.Service.ID, shutdown: shutdown, output: output, log: cfg.Logger.With("service", t.Service.Name),
+		cfg: cfg, id: t.Service.ID, shutdown: shutdown, lockout: cfg.LastLockout(), output: output, log: cfg.Logger.With("service", t.Service.Name),
 		prepareAgain: make(chan struct{}, 1), circleChanged: make(chan struct{}, 1), copyLock: make(chan struct{}, 1),
 		status: BoxStatus{State: StatePreparing},
 	}

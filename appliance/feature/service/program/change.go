@@ -27,7 +27,10 @@ const (
 	defaultDiskMiB   = 1024
 )
 
-var errInstalled = i18n.Conflict("installed", "program.error.installed")
+var (
+	errInstalled = i18n.Conflict("installed", "program.error.installed")
+	errUnknown   = i18n.Refusal("not-hosted", "program.error.unknown")
+)
 
 // Request asks to install or to update a program.
 type Request struct {
@@ -252,7 +255,7 @@ func (c *Change) Apply(ctx context.Context, progress func(done, total int64)) (e
 		}
 	}
 	if err == nil && c.source != nil {
-		err = c.source.Save(ctx, m.cfg.Store(s.ID), progress)
+		err = c.source.Save(ctx, m.store(s), progress)
 	}
 	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return err
@@ -279,6 +282,12 @@ func (c *Change) commit(ctx context.Context, s service.Service) error {
 		}
 	}
 	maps.Copy(secrets, r.SecretEnv)
+	// While the image was stored, another box may have installed a program or replaced the service.
+	if now, err := m.cfg.Services.Lookup(r.User, r.Service); err != nil || now.ID != s.ID {
+		return cmp.Or(err, error(errUnknown))
+	} else if now.IsHosted() && !r.IsUpdate {
+		return errInstalled
+	}
 	if r.Audience != "" && r.Audience != s.AudienceName() { // before the program can start
 		if err := m.cfg.Services.Update(ctx, r.User, r.Service, service.Change{Audience: r.Audience}); err != nil {
 			return err

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"io"
 	"io/fs"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -20,13 +19,16 @@ import (
 	"redhen/appliance/feature/service/objects"
 	"redhen/appliance/feature/service/snapshot"
 	"redhen/appliance/i18n"
-	"redhen/appliance/i18n/userinput"
 	"redhen/provision/ident"
+	"redhen/provision/sleep"
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// mergedPrefix begins the ID of data that a merge has set aside.
-const mergedPrefix = "merged/"
+const (
+	// mergedPrefix begins the ID of data that a merge has set aside.
+	mergedPrefix  = "merged/"
+	pruneInterval = 6 * time.Hour
+)
 
 // History lists the snapshots of a service, newest first, and then the data that merges have set
 // aside. Unless wantsAll is set, it lists a selection that is denser for recent times.
@@ -35,7 +37,7 @@ func (m *Manager) History(ctx context.Context, user ident.AccountID, name string
 	if err != nil {
 		return nil, err
 	}
-	history, err := snapshot.History(ctx, m.cfg.Store(s.ID))
+	history, err := snapshot.History(ctx, m.store(s))
 	if err != nil {
 		return nil, err
 	} else if !wantsAll {
@@ -46,7 +48,7 @@ func (m *Manager) History(ctx context.Context, user ident.AccountID, name string
 		list = append(list, describeSnapshot(info))
 		list[i].IsLastOfSettings = i > 0 && !info.IsSetAside && string(info.Label.Settings) != string(history[i-1].Label.Settings)
 	}
-	merged, err := m.cfg.SetAsideData(ctx, s.ID)
+	merged, err := service.ListSetAsideData(ctx, m.cfg.Space(s.ID))
 	for _, data := range merged {
 		if head, err := snapshot.Head(ctx, data.Store); err == nil && head.Seq > 0 {
 			entry := describeSnapshot(head)
@@ -62,26 +64,13 @@ func describeSnapshot(info snapshot.Info) service.Snapshot {
 	return service.Snapshot{ID: strconv.FormatUint(info.Seq, 10), Time: info.Time, Image: p.ImageName, IsSetAside: info.IsSetAside, CanGoBack: err == nil}
 }
 
-// find returns the snapshot that a user names: by its ID, by an age such as "2h", by a time in the
-// format of RFC 3339, or the newest for an empty text.
-func find(ctx context.Context, store objects.Store, text string) (snapshot.Info, error) {
-	text = strings.TrimSpace(text)
-	if seq, err := strconv.ParseUint(text, 10, 64); err == nil {
-		return snapshot.Lookup(ctx, store, seq)
-	} else if text == "" {
+// find returns the snapshot with an ID, or the newest for an empty ID.
+func find(ctx context.Context, store objects.Store, id string) (snapshot.Info, error) {
+	if id == "" {
 		return snapshot.Head(ctx, store)
 	}
-	before, err := time.Parse(time.RFC3339, text)
-	if age, ageErr := userinput.Duration(text); ageErr == nil {
-		before = time.Now().Add(-age)
-	} else if err != nil {
-		return snapshot.Info{}, snapshot.ErrNotFound
-	}
-	history, err := snapshot.History(ctx, store)
-	if i := slices.IndexFunc(history, func(s snapshot.Info) bool { return !s.IsSetAside && !s.Time.After(before) }); i >= 0 {
-		return history[i], nil
-	}
-	return snapshot.Info{}, cmp.Or(err, snapshot.ErrNotFound)
+	seq, _ := strconv.ParseUint(strings.TrimSpace(id), 10, 64) // no snapshot has the number zero
+	return snapshot.Lookup(ctx, store, seq)
 }
 
 func explainSnapshotError(err error) error {
@@ -91,19 +80,19 @@ func explainSnapshotError(err error) error {
 	case errors.Is(err, snapshot.ErrDamaged), errors.Is(err, fs.ErrNotExist):
 		return i18n.Conflict("snapshot-damaged", "program.error.snapshot-damaged")
 	case errors.Is(err, syscall.ENOSPC):
-		return i18n.Conflict("no-room", "program.error.no-room")
+		return service.ErrNoRoom
 	}
 	return err
 }
 
 // GoBack returns a service to the image and the settings of a snapshot, and asks the next box that
 // runs it to restore that snapshot's data. The later snapshots stay in the history.
-func (m *Manager) GoBack(ctx context.Context, user ident.AccountID, name, when string) (service.Snapshot, error) {
+func (m *Manager) GoBack(ctx context.Context, user ident.AccountID, name, id string) (service.Snapshot, error) {
 	s, err := m.lookup(user, name)
 	if err != nil {
 		return service.Snapshot{}, err
 	}
-	info, err := find(ctx, m.cfg.Store(s.ID), cmp.Or(strings.TrimSpace(when), "0"))
+	info, err := find(ctx, m.store(s), cmp.Or(id, "0"))
 	if err != nil {
 		return service.Snapshot{}, explainSnapshotError(err)
 	}
@@ -111,7 +100,7 @@ func (m *Manager) GoBack(ctx context.Context, user ident.AccountID, name, when s
 	if err != nil {
 		return service.Snapshot{}, explainSnapshotError(snapshot.ErrDamaged)
 	}
-	if _, err := image.Load(ctx, m.cfg.Store(s.ID), saved.Image); err != nil {
+	if _, err := image.Load(ctx, m.store(s), saved.Image); err != nil {
 		return service.Snapshot{}, explainSnapshotError(err)
 	}
 	saved.GoBack = circlestate.GoBack{Snapshot: info.Seq, RequestID: rand.Text()}
@@ -128,17 +117,17 @@ func (m *Manager) GoBack(ctx context.Context, user ident.AccountID, name, when s
 
 // OpenData returns a snapshot as a tar archive with one folder for each volume, and the snapshot's
 // time. The caller must close the archive.
-func (m *Manager) OpenData(ctx context.Context, user ident.AccountID, name, when string) (io.ReadCloser, time.Time, error) {
+func (m *Manager) OpenData(ctx context.Context, user ident.AccountID, name, id string) (io.ReadCloser, time.Time, error) {
 	s, err := m.lookup(user, name)
 	if err != nil {
 		return nil, time.Time{}, err
 	}
-	store, when := m.storeOf(ctx, s, when)
-	info, err := find(ctx, store, when)
+	store, id := m.storeOf(ctx, s, id)
+	info, err := find(ctx, store, id)
 	if err != nil {
 		return nil, time.Time{}, explainSnapshotError(err)
 	} else if !m.cfg.HasRoom(int64(s.Program.DiskMiB) << 20) { // WriteTar collects the snapshot in a file
-		return nil, time.Time{}, explainSnapshotError(syscall.ENOSPC)
+		return nil, time.Time{}, service.ErrNoRoom
 	}
 	end, err := m.beginTransfer(user)
 	if err != nil {
@@ -160,13 +149,48 @@ func (m *Manager) OpenData(ctx context.Context, user ident.AccountID, name, when
 	}{archive, r}, info.Time, nil
 }
 
+func (m *Manager) store(s service.Service) objects.Store { return service.Objects(m.cfg.Space(s.ID)) }
+
 // storeOf returns the store that has the named snapshot, and the snapshot's name in that store.
-func (m *Manager) storeOf(ctx context.Context, s service.Service, when string) (objects.Store, string) {
-	merged, _ := m.cfg.SetAsideData(ctx, s.ID) // after an error, the snapshot is not found
+func (m *Manager) storeOf(ctx context.Context, s service.Service, id string) (objects.Store, string) {
+	merged, _ := service.ListSetAsideData(ctx, m.cfg.Space(s.ID)) // after an error, the snapshot is not found
 	for _, data := range merged {
-		if when == mergedPrefix+data.Name {
+		if id == mergedPrefix+data.Name {
 			return data.Store, ""
 		}
 	}
-	return m.cfg.Store(s.ID), when
+	return m.store(s), id
+}
+
+// PruneImages runs until ctx is done. At the circle's leader, it deletes the images that neither a
+// service nor its snapshots need, such as those of failed installations.
+func (m *Manager) PruneImages(ctx context.Context, isLeader func(context.Context) bool) error {
+	for delay := 10 * time.Minute; sleep.For(ctx, delay) == nil; delay = pruneInterval {
+		services, _ := m.cfg.Services.List() // without a circle there are no services
+		for _, s := range services {
+			if !s.DeletedAt.IsZero() || !isLeader(ctx) {
+				continue
+			}
+			if err := m.pruneImagesOf(ctx, s); err != nil {
+				m.cfg.Logger.Debug("cannot delete unused images", "service", s.Name, "err", err)
+			}
+		}
+	}
+	return nil
+}
+
+func (m *Manager) pruneImagesOf(ctx context.Context, s service.Service) error {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute) // the barrier waits for unreachable houses
+	defer cancel()
+	store, keep := m.store(s), []string{cmp.Or(s.Program, &circlestate.Program{}).Image}
+	barrierErr := store.Barrier(ctx)
+	history, err := snapshot.History(ctx, store)
+	if err = cmp.Or(barrierErr, err); err != nil {
+		return err
+	}
+	for _, label := range snapshot.Labels(history) {
+		p, _ := hosting.DecodeLabel(label) // nobody can go back to an unreadable label
+		keep = append(keep, p.Image)
+	}
+	return image.Prune(ctx, store, keep)
 }

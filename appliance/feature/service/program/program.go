@@ -13,10 +13,10 @@ import (
 
 	"redhen/appliance/feature/service"
 	"redhen/appliance/feature/service/hosting"
-	"redhen/appliance/feature/service/objects"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/slots"
+	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -34,8 +34,7 @@ type Config struct {
 	Services        service.Registry
 	Host            *hosting.Host
 	ViewCircleState func(func(circlestate.View) error) error
-	Store           func(ident.ShardID) objects.Store
-	SetAsideData    func(context.Context, ident.ShardID) ([]service.SetAsideData, error)
+	Space           func(ident.ShardID) *raftnode.Space
 	// Issuer returns the address of the circle's login, and Origin that of a service. Both are empty if
 	// the circle has no public name.
 	Issuer func() string

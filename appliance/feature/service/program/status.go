@@ -53,15 +53,9 @@ func (m *Manager) Describe(ctx context.Context, s service.Service) *service.Prog
 	p := s.Program
 	o := &service.ProgramOverview{
 		Image: p.ImageName, Digest: p.Image, Preset: p.Preset, Port: p.Port, Volumes: append([]string{}, p.Volumes...),
-		MemoryMiB: p.MemoryMiB, DiskMiB: p.DiskMiB, Args: p.Args, Env: map[string]string{}, IsStopped: p.IsStopped,
+		MemoryMiB: p.MemoryMiB, DiskMiB: p.DiskMiB, Args: p.Args, IsStopped: p.IsStopped,
 	}
-	for _, v := range p.Env {
-		if v.IsSecret {
-			o.SecretEnv = append(o.SecretEnv, v.Name)
-		} else {
-			o.Env[v.Name] = v.Value
-		}
-	}
+	o.Env, o.SecretEnv = s.Variables()
 	describeStatus(i18n.FromContext(ctx), o, m.places(), m.cfg.Host.Statuses(ctx, s.ID))
 	return o
 }
@@ -77,11 +71,10 @@ func describeStatus(tr *i18n.Translator, o *service.ProgramOverview, places []pl
 		}
 		box := describeBox(tr, p, s)
 		o.Boxes, sentences[s.State] = append(o.Boxes, box), append(sentences[s.State], describeState(tr, p, s))
-		if s.State == hosting.StateRunning || s.State == hosting.StateStarting {
-			o.IsRunning, o.Warnings = o.IsRunning || s.State == hosting.StateRunning, append(o.Warnings, warnings(tr, s)...)
-			if saved = nil; s.SavedAgo > 0 && len(o.Volumes) > 0 {
-				saved = []string{describeSaved(tr, s.SavedAgo)}
-			}
+		// A box whose program has ended may still have changes that it cannot save.
+		o.IsRunning, o.Warnings = o.IsRunning || s.State == hosting.StateRunning, append(o.Warnings, warnings(tr, s)...)
+		if s.SavedAgo > 0 && len(o.Volumes) > 0 && (s.State == hosting.StateRunning || s.State == hosting.StateStarting) {
+			saved = []string{describeSaved(tr, s.SavedAgo)}
 		}
 	}
 	if len(o.Volumes) == 0 {
@@ -97,8 +90,10 @@ func describeStatus(tr *i18n.Translator, o *service.ProgramOverview, places []pl
 		o.Status = strings.Join(slices.Concat(active, ready, saved), " ")
 	case o.IsStopped:
 		o.Status = tr.Translate("program.status.stopped")
-	case waiting != nil || ready != nil || sentences[stateOffline] != nil:
-		o.Status = strings.Join(slices.Concat([]string{tr.Translate("program.status.not-running")}, waiting, ready, sentences[stateOffline]), " ")
+	case sentences[stateOffline] != nil: // the program may run there
+		o.Status = strings.Join(slices.Concat([]string{tr.Translate("program.status.unknown")}, waiting, ready, sentences[stateOffline]), " ")
+	case waiting != nil || ready != nil:
+		o.Status = strings.Join(slices.Concat([]string{tr.Translate("program.status.not-running")}, waiting, ready), " ")
 	case slices.ContainsFunc(o.Boxes, func(b service.BoxOverview) bool { return b.Problem == "" }):
 		o.Status = tr.Translate("program.status.no-consent")
 	default:
@@ -187,7 +182,7 @@ func (m *Manager) placeOf(box ident.BoxID) place {
 func (m *Manager) hostedByName(name string) (service.Service, error) {
 	s, err := m.cfg.Services.ByName(name)
 	if err != nil || !s.IsHosted() {
-		return s, i18n.Refusal("not-hosted", "program.error.unknown")
+		return s, errUnknown
 	}
 	return s, nil
 }

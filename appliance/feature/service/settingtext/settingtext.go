@@ -86,18 +86,24 @@ func JoinWords(words []string) string {
 	return strings.Join(quoted, " ")
 }
 
-// variableLine matches a line of a .env file, a shell script, a compose file or "docker run".
-var variableLine = regexp.MustCompile(`^(?:(?:export|-e|--env|-)[\s\x{a0}]+)?([^\s\x{a0}=:"']+)[\s\x{a0}]*(?:=|:[\s\x{a0}])(.*)$`)
+var (
+	// variableLine matches a line of a .env file, a shell script, a compose file or "docker run".
+	variableLine = regexp.MustCompile(`^([^\s\x{a0}=:"']+)[\s\x{a0}]*(?:=|:[\s\x{a0}])(.*)$`)
+	lineStart    = regexp.MustCompile(`^(?:export|-e|--env|-)[\s\x{a0}]+`)
+	// lineEnd matches a comment, or the backslash that continues a command. Neither has a quotation mark,
+	// because they could then be part of a quoted value.
+	lineEnd = regexp.MustCompile(`\s+(?:#\s[^"']*|\\)$`)
+)
 
 // ParseVariables parses one NAME=VALUE per line. It skips empty lines and comments, and removes
 // quotes around a value. An error names the line by its number, since it may hold a secret.
 func ParseVariables(text string) (map[string]string, error) {
 	variables := map[string]string{}
-	for i, line := range strings.Split(text, "\n") {
+	for i, line := range strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n") {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue
 		}
-		m := variableLine.FindStringSubmatch(unquote(strings.TrimPrefix(line, "- ")))
+		m := variableLine.FindStringSubmatch(unquote(lineStart.ReplaceAllString(lineEnd.ReplaceAllString(line, ""), "")))
 		if m == nil {
 			return nil, i18n.NewError("program.error.variable", "line", i+1)
 		}
@@ -107,17 +113,18 @@ func ParseVariables(text string) (map[string]string, error) {
 }
 
 func unquote(value string) string {
-	if len(value) < 2 || value[0] != value[len(value)-1] || value[0] != '"' && value[0] != '\'' {
+	text := []rune(value)
+	if len(text) < 2 || !strings.ContainsRune(closingQuotes[text[0]], text[len(text)-1]) {
 		return value
 	} else if unescaped, err := strconv.Unquote(value); err == nil && value[0] == '"' {
 		return unescaped
 	}
-	return value[1 : len(value)-1]
+	return string(text[1 : len(text)-1])
 }
 
 // FormatVariable returns a line from which [ParseVariables] reads exactly the given value.
 func FormatVariable(name, value string) string {
-	if unquote(strings.TrimSpace(value)) != value || strings.ContainsFunc(value, unicode.IsControl) {
+	if read, _ := ParseVariables("A=" + value); read["A"] != value || strings.ContainsFunc(value, unicode.IsControl) {
 		value = strconv.Quote(value)
 	}
 	return name + "=" + value

@@ -43,6 +43,14 @@ func TestParseVariables(t *testing.T) {
 	}
 }
 
+func TestParseVariables_ReadsPastedLines(t *testing.T) {
+	got, err := ParseVariables("A=1 # comment\rB=\"a # b\" # comment\n-e C=3 \\\n--env \"D=4 5\" \\\nE=„two words“\nF='a # b'\nG=pass #1\nH=C:\\")
+	want := map[string]string{"A": "1", "B": "a # b", "C": "3", "D": "4 5", "E": "two words", "F": "a # b", "G": "pass #1", "H": `C:\`}
+	if err != nil || !maps.Equal(got, want) {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
+
 func TestParseMiB(t *testing.T) {
 	for text, want := range map[string]int{
 		"": 0, "512": 512, "512M": 512, " 512\u00a0mb ": 512, "1G": 1024, "4 GB": 4096, "1.5GiB": 1536, "1,5 GB": 1536, "2Gi": 2048,
@@ -67,7 +75,7 @@ func TestSplitPaths(t *testing.T) {
 
 // Saving a form without changes must not change a setting.
 func FuzzRoundTrip(f *testing.F) {
-	for _, seed := range []string{"", "a b", "it's\n\"${X}\" \\", " “x” ", "'quoted'", "—", "a\r\nb", `"`, "a\rb"} {
+	for _, seed := range []string{"", "a b", "it's\n\"${X}\" \\", " “x” ", "'quoted'", "—", "a\r\nb", `"`, "a\rb", "a # b", `a \`, "“x”"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {

@@ -31,7 +31,6 @@ func (p Programs) Operations() []Operation {
 	as := opener[manager]{"As", p.Services.manager}
 	return []Operation{
 		bindStream(api.InstallProgram, p.install),
-		bindStream(api.UpdateProgram, p.update),
 		bindStream(api.UploadProgram, p.upload),
 		bind(api.ListSnapshots, opened(as, p.listSnapshots)),
 		bind(api.RollBackService, opened(as, p.rollBack)),
@@ -46,38 +45,35 @@ func (p Programs) Operations() []Operation {
 
 type programJob = api.Job[api.ProgramProgress]
 
-func (p Programs) install(ctx context.Context, by api.Caller, in api.InstallProgramRequest) (programJob, error) {
-	return p.prepare(ctx, by, in.As, program.Request{Service: in.Service, ProgramSettings: in.ProgramSettings, Preset: in.Preset, Audience: in.Audience})
-}
-
-func (p Programs) update(ctx context.Context, by api.Caller, in api.UpdateProgramRequest) (programJob, error) {
-	return p.prepare(ctx, by, in.As, program.Request{Service: in.Service, ProgramSettings: in.ProgramSettings, IsUpdate: true})
+func (p Programs) install(ctx context.Context, by api.Caller, in api.ProgramRequest) (programJob, error) {
+	return p.prepare(ctx, by, in, nil)
 }
 
 func (p Programs) upload(ctx context.Context, by api.Caller, in api.UploadProgramRequest) (programJob, error) {
-	var settings api.InstallProgramRequest
+	request := api.ProgramRequest{Service: in.Service, As: in.As, IsUpdate: in.IsUpdate}
 	decoder := json.NewDecoder(io.LimitReader(in.Content, api.MaxRequestBodyBytes))
 	decoder.DisallowUnknownFields()
-	if decoder.Decode(&settings) != nil || in.IsUpdate && settings.Preset+settings.Audience != "" {
+	if decoder.Decode(&request) != nil {
 		return nil, ErrUnreadable
 	}
 	archive := bufio.NewReader(io.MultiReader(decoder.Buffered(), in.Content))
 	if next, _ := archive.Peek(1); string(next) == "\n" { // as echo writes it
 		_, _ = archive.Discard(1)
 	}
-	return p.prepare(ctx, by, in.As, program.Request{
-		Service: in.Service, ProgramSettings: settings.ProgramSettings, Archive: archive, IsUpdate: in.IsUpdate,
-		Preset: settings.Preset, Audience: settings.Audience,
-	})
+	return p.prepare(ctx, by, request, archive)
 }
 
-func (p Programs) prepare(ctx context.Context, by api.Caller, login string, r program.Request) (programJob, error) {
-	user, err := p.Services.manager(ctx, by, login)
+func (p Programs) prepare(ctx context.Context, by api.Caller, in api.ProgramRequest, archive io.Reader) (programJob, error) {
+	user, err := p.Services.manager(ctx, by, in.As)
 	if err != nil {
 		return nil, err
+	} else if in.IsUpdate && in.Preset+in.Audience != "" {
+		return nil, ErrUnreadable
 	}
-	r.User, r.IsKeeper = user.id, keepsThisBox(p.Services.Circle, by)
-	change, err := p.Manager.Prepare(ctx, r)
+	change, err := p.Manager.Prepare(ctx, program.Request{
+		User: user.id, Service: in.Service, ProgramSettings: in.ProgramSettings, Archive: archive,
+		IsKeeper: keepsThisBox(p.Services.Circle, by), IsUpdate: in.IsUpdate, Preset: in.Preset, Audience: in.Audience,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -90,18 +86,14 @@ func (p Programs) prepare(ctx context.Context, by api.Caller, login string, r pr
 				onProgress(line)
 			}
 		})
-		if user.audit.RecordCommand(err, user.id, audit.ProgramChanged, r.Service); err != nil {
+		if user.audit.RecordCommand(err, user.id, audit.ProgramChanged, in.Service); err != nil {
 			return line, err
 		}
-		s, err := p.Services.Console.ByName(r.Service)
-		if err != nil {
-			return line, err
+		line.Result = &service.Overview{Name: in.Service}
+		if s, err := p.Services.Console.ByName(in.Service); err == nil {
+			*line.Result, _ = p.Services.Console.Overview(ctx, s) // the change stands, so this is no failure
 		}
-		result, err := p.Services.Console.Overview(ctx, s)
-		if err == nil {
-			line.Result = &result
-		}
-		return line, err
+		return line, nil
 	}, nil
 }
 

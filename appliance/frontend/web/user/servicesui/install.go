@@ -175,13 +175,13 @@ func (p *Pages) handleForm(q *page.Request, s service.Service) error {
 			f.Values[name] = value
 		}
 	}
-	in := api.InstallProgramRequest{Service: cmp.Or(s.Name, strings.ToLower(f.Get("service"))), ProgramSettings: parseSettings(q, f, before)}
+	in := api.ProgramRequest{Service: cmp.Or(s.Name, strings.ToLower(f.Get("service"))), IsUpdate: s.IsHosted(), ProgramSettings: parseSettings(q, f, before)}
 	if !s.IsHosted() {
 		in.Preset, in.Audience = f.Get("preset"), f.Get("audience")
 		f.Require("service")
 	}
 	if !f.Failed() {
-		err = p.start(q, f, in, s.IsHosted(), archive)
+		err = p.start(q, f, in, archive)
 	}
 	if err != nil || f.Failed() {
 		_, _ = io.CopyN(io.Discard, q.R.Body, maxDiscardedBytes)
@@ -191,27 +191,25 @@ func (p *Pages) handleForm(q *page.Request, s service.Service) error {
 }
 
 // start begins an installation or an update, and redirects to its progress.
-func (p *Pages) start(q *page.Request, f *page.Form, in api.InstallProgramRequest, isUpdate bool, archive *multipart.Part) (err error) {
-	if isUpdate && archive == nil && in.Image == "" {
+func (p *Pages) start(q *page.Request, f *page.Form, in api.ProgramRequest, archive *multipart.Part) (err error) {
+	if in.IsUpdate && archive == nil && in.Image == "" {
 		return update(q, in.Service, in.ProgramSettings, "services.saved")
 	}
-	if _, state := p.installations.find(q.UserSession.Account, in.Service); state.Running { // the form was sent twice
+	earlier, state := p.installations.find(q.UserSession.Account, in.Service)
+	if state.Running { // the form was sent twice
 		return i18n.NewError("program.error.busy")
 	}
 	i := &installation{user: q.UserSession.Account, service: in.Service, values: maps.Clone(f.Values)}
 	delete(i.values, "registry-password")
 	keepLast := func(state *api.ProgramProgress, line api.ProgramProgress) { *state = line }
-	switch {
-	case archive != nil:
+	if archive != nil {
 		in.Image = archive.FileName()
-		err = page.StartStream(q, api.UploadProgram, api.NewUploadProgramRequest(in, isUpdate, archive), &i.job, api.ProgramProgress{}, keepLast)
-	case isUpdate:
-		err = page.StartStream(q, api.UpdateProgram, api.UpdateProgramRequest{Service: in.Service, ProgramSettings: in.ProgramSettings}, &i.job, api.ProgramProgress{}, keepLast)
-	default:
+		err = page.StartStream(q, api.UploadProgram, api.NewUploadProgramRequest(in, archive), &i.job, api.ProgramProgress{}, keepLast)
+	} else {
 		err = page.StartStream(q, api.InstallProgram, in, &i.job, api.ProgramProgress{}, keepLast)
 	}
 	if err == nil {
-		p.installations.add(i)
+		p.installations.replace(earlier, i)
 		q.Redirect(progressPath(in.Service))
 	}
 	return err
@@ -219,7 +217,7 @@ func (p *Pages) start(q *page.Request, f *page.Form, in api.InstallProgramReques
 
 // update changes settings other than the image, which takes no time.
 func update(q *page.Request, name string, settings service.ProgramSettings, doneKey string) error {
-	job, err := page.Do(q, api.UpdateProgram.Job(), api.UpdateProgramRequest{Service: name, ProgramSettings: settings})
+	job, err := page.Do(q, api.InstallProgram.Job(), api.ProgramRequest{Service: name, IsUpdate: true, ProgramSettings: settings})
 	if err == nil {
 		_, err = job(q.R.Context(), func(api.ProgramProgress) {})
 	}

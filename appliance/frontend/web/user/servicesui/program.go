@@ -70,9 +70,7 @@ type programStatus struct {
 }
 
 func newProgramStatus(q *page.Request, name string, o *service.ProgramOverview) programStatus {
-	return programStatus{o, name, slices.ContainsFunc(hostingOf(q), func(h service.HostingOverview) bool {
-		return h.Name == name && (h.NeedsConsent || !h.IsAllowed() && h.Problem == "")
-	})}
+	return programStatus{o, name, slices.ContainsFunc(hostingOf(q), func(h service.HostingOverview) bool { return h.Name == name && h.CanBeAllowed() })}
 }
 
 // CanMove reports whether one box runs the program and another could take over.

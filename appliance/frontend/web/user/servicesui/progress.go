@@ -39,18 +39,12 @@ func (l *installations) all() []*installation {
 	return l.list
 }
 
-// add replaces the same user's earlier attempt.
-func (l *installations) add(i *installation) {
+// replace removes an installation, which may be nil, and adds others.
+func (l *installations) replace(old *installation, added ...*installation) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	list := slices.DeleteFunc(slices.Clone(l.list), func(old *installation) bool { return old.user == i.user && old.service == i.service })
-	l.list = append(list[max(0, len(list)+1-maxInstallations):], i)
-}
-
-func (l *installations) remove(i *installation) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.list = slices.DeleteFunc(slices.Clone(l.list), func(other *installation) bool { return other == i })
+	list := append(slices.DeleteFunc(slices.Clone(l.list), func(i *installation) bool { return i == old }), added...)
+	l.list = list[max(0, len(list)-maxInstallations):]
 }
 
 // find returns nil and the zero state if there is no such installation.
@@ -107,7 +101,7 @@ func (p *Pages) handleProgress(q *page.Request) error {
 	if state.Running {
 		return q.Render("program-progress", page.Page{Title: name, ActiveTab: "more", AutoUpdates: true, Body: newProgressBody(q, state.Progress)})
 	}
-	p.installations.remove(i)
+	p.installations.replace(i)
 	s, err := p.Services.Lookup(q.UserSession.Account, name)
 	switch {
 	case errors.Is(state.Err, context.Canceled):
