@@ -35,6 +35,16 @@ func editService(edit func(*Service)) func(side) Command {
 	return func(s side) Command { return s.editSite(serviceID, func(site *Site) { edit(site.Service) }) }
 }
 
+// editServiceFromLevel4 is like editService for a setting that level 3 does not have.
+func editServiceFromLevel4(edit func(*Service)) func(side) Command {
+	return func(s side) Command {
+		if s.view().FormatLevel() < 4 {
+			return Command{}
+		}
+		return editService(edit)(s)
+	}
+}
+
 func setWebSetting(id ident.ShardID, setting BucketSetting) func(side) Command {
 	return func(s side) Command {
 		if s.view().FormatLevel() < BucketWebMinFormatLevel {
@@ -122,9 +132,9 @@ func commandRows() []commandRow {
 			return s.editSite(serviceID, func(site *Site) { site.SiteAudience = AudienceCircle })
 		}},
 		{kind: "SetSite", name: "client secret", command: editService(func(s *Service) { s.ClientSecretHash[0]++ })},
-		{kind: "SetSite", name: "public client", command: editService(func(s *Service) { s.IsPublicClient = true })},
-		{kind: "SetSite", name: "logout address", command: editService(func(s *Service) { s.LogoutURIs = []string{"https://new.example/"} })},
-		{kind: "SetSite", name: "program", command: editService(func(s *Service) { s.Program = testProgram() })},
+		{kind: "SetSite", name: "public client", command: editServiceFromLevel4(func(s *Service) { s.IsPublicClient = true })},
+		{kind: "SetSite", name: "logout address", command: editServiceFromLevel4(func(s *Service) { s.LogoutURIs = []string{"https://new.example/"} })},
+		{kind: "SetSite", name: "program", command: editServiceFromLevel4(func(s *Service) { s.Program = testProgram() })},
 		{kind: "SetSite", name: "redirect", command: editService(func(s *Service) { s.RedirectURIs = []string{"https://new.example/cb"} })},
 		{kind: "SetBucket", command: always(Command{SetBucket: &SetBucket{Space: bucketID, Bucket: Bucket{IsProtected: true}}})},
 		{kind: "SetBucket", name: "CORS", command: setWebSetting(serviceID, BucketCORS)},

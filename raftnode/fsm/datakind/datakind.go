@@ -103,7 +103,7 @@ var (
 	MetricsPasswords = add("Metrics passwords", NotExported, Revoked, Kept, Kept, Ended, NotCounted, "value/account/*/figures")
 	Invitations      = add("Invitations", NotExported, Revoked, OldCircleOnly, Ended, Ended, NotCounted)
 	FileLinks        = add("Links to own files", NotExported, Reviewed, OldCircleOnly, Kept, Ended, NotCounted, "value/links")
-	AlertSettings    = add("Alert addresses", NotExported, Kept, Kept, Kept, Ended, NotCounted, "value/account/*")
+	AlertSettings    = add("Email addresses", NotExported, Kept, Kept, Kept, Ended, NotCounted, "value/account/*")
 )
 
 // The credentials and settings of a shared space or of the circle.

@@ -40,7 +40,7 @@ const (
 	maxMailsPerHour = 5 // for each user and box
 	// minFormatLevel is the format level from which every box gives services the chosen address.
 	minFormatLevel = 4
-	vaultName      = "service-email"
+	accountValue   = "service-email"
 )
 
 // Config holds the dependencies of Addresses. All fields but SendMail are required.
@@ -82,7 +82,7 @@ func (a *Addresses) Default(user ident.AccountID) string {
 
 // Chosen returns the verified addresses of a user by service.
 func (a *Addresses) Chosen(user ident.AccountID) (map[ident.ShardID]string, error) {
-	raw, err := a.cfg.Vault.Get(vault.AccountValueName(user, vaultName))
+	raw, err := a.cfg.Vault.Get(vault.AccountValueName(user, accountValue))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
@@ -180,7 +180,7 @@ func (a *Addresses) Verify(ctx context.Context, user ident.AccountID, s service.
 	if err != nil || requester.Account != user {
 		return i18n.NewError("oidc.email.expired")
 	}
-	lease, err := a.cfg.Vault.AcquireLease(ctx, vaultName)
+	lease, err := a.cfg.Vault.AcquireLease(ctx, accountValue)
 	if err != nil {
 		return fmt.Errorf("%w: %w", space.ErrTooFewHousesOnline, err)
 	}
@@ -213,7 +213,7 @@ func (a *Addresses) UseDefault(ctx context.Context, user ident.AccountID, s serv
 }
 
 func (a *Addresses) store(ctx context.Context, user ident.AccountID, s service.Service, address string) error {
-	return a.cfg.Vault.Update(ctx, vault.AccountValueName(user, vaultName), func(old []byte) ([]byte, error) {
+	return a.cfg.Vault.Update(ctx, vault.AccountValueName(user, accountValue), func(old []byte) ([]byte, error) {
 		choices := decodeChoices(old)
 		if choices[s.ID] = address; address == "" {
 			delete(choices, s.ID)
