@@ -205,7 +205,7 @@ func TestProgramRecords_StoreWorksAtEveryBoxAndOutlivesInstaller(t *testing.T) {
 			ID: h.id, Name: h.name, Title: h.name, OwnerID: h.manager, DesiredCopyCount: 1, Bucket: &circlestate.Bucket{}, Site: &circlestate.Site{Service: &circlestate.Service{}},
 		}}}))
 		must(t, h.install(boxes[0], secretVariable("KEY", "secret")))
-		boxes[0].LoggedInBrowser("anna").Get("/circle/end?who=robin").WantText("@sites.after.hosted")
+		boxes[0].LoggedInBrowser("anna").Get("/circle/end?who=robin").WantText("@sites.after.hosted", "@sites.after.unmanaged|titles=“wiki”")
 		must(t, boxes[0].Circle().RemoveAccount(ctx, "robin"))
 		v.WaitSettled()
 		if p := readCircleState(t, boxes[0], func(v circlestate.View) circlestate.Placement { p, _ := v.Placement(h.id); return p }); len(p.Replicas) != 1 {

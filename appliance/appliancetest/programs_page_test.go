@@ -136,7 +136,9 @@ func TestProgramPages_InstallOperateAndGoBack(t *testing.T) {
 		e.anna.PostForm(path+"/command", "command", "ls").WantText("@program.error.not-running")
 		e.anna.PostForm(path+"/settings", "args", "exit")
 		e.anna.Get(path).Submit("@program.start")
-		e.anna.WaitForText(path, "@program.problem.exited")
+		if failed := e.anna.WaitForText(path, "@program.go-back.hint").WantText("@program.problem.exited"); strings.Count(failed.Body, "It has exited") != 1 {
+			t.Error("the page repeats the cause of the failure")
+		}
 		e.ben.Get("/hosting").Submit("@hosting.withdraw").WantText("@program.state.declined|house=Oak Lane")
 		for _, want := range []string{"installed notes 2.tar", "to run at Mill Lane", "stopped allowing", "back to an earlier time"} {
 			if !slices.ContainsFunc(e.oak.RecentEvents(), func(l eventlog.Line) bool { return strings.Contains(l.Description, want) }) {
@@ -177,6 +179,10 @@ func TestProgramPages_LoserOfTwoInstallationsChangesNothing(t *testing.T) {
 		if s := testkit.Value(e.mill.Services().ByName("notes")); err == nil || s.AudienceName() != "managers" {
 			t.Errorf("the audience is %s after the error %v", s.AudienceName(), err)
 		}
+		e.anna.Get("/buckets").WantText("@bucket.key.choose")
+		e.anna.PostForm("/buckets", "what", "create", "name", "pics").WantHTML("<option>pics</option><option>notes</option>").WantNo("@bucket.key.choose")
+		e.anna.Get("/services/notes").WantText("@services.secret.create")
+		e.anna.PostForm("/services/notes", "do", "save", "client-type", "public").WantText("@services.saved").WantNo("@services.secret.create")
 		e.oak.Stop()
 		e.anna.Get("/services/notes").WantText("@program.status.unknown")
 	})

@@ -37,7 +37,7 @@ type Overview struct {
 	// IsReadOnly marks a service in the list of a keeper who does not manage it.
 	IsReadOnly bool `json:"read_only,omitempty"`
 
-	isExpectedToRun bool // it has a runner token, or is hosted and not stopped
+	isExpectedToRun bool // it has a runner token, or is hosted, not stopped, and was allowed to run
 	isListening     bool
 	isUnsaved       bool
 }
@@ -144,6 +144,9 @@ func (c Console) Overview(ctx context.Context, s Service) (o Overview, _ error) 
 	if o.isExpectedToRun = len(runners) > 0 || s.IsHosted() && !s.Program.IsStopped; o.isExpectedToRun {
 		connected = c.ConnectedRunners(ctx, s.ID)
 		holder.Box, holder.RunnerID = lease.Holder(ctx, c.Bucket(s.ID))
+	}
+	if o.isExpectedToRun && s.IsHosted() && len(connected) == 0 { // a new program first waits for consent
+		o.isExpectedToRun = !lease.WasNeverHeld(ctx, c.Bucket(s.ID))
 	}
 	for _, r := range connected {
 		o.isListening, o.isUnsaved = o.isListening || r.IsListening, o.isUnsaved || r.IsUnsaved

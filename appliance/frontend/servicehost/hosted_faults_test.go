@@ -230,3 +230,13 @@ func TestHosted_StartsNoOutdatedImageAndLimitsCommands(t *testing.T) {
 		}
 	})
 }
+
+func TestHosted_IsDownAfterTheLastWithdrawal(t *testing.T) {
+	withHostedService(t, 2, func(t *testing.T, e hostedEnv) {
+		e.consent(e.oak)
+		e.must(e.oak.ProgramHost().Withdraw(e.service))
+		if time.Sleep(time.Minute); !e.hasFault(e.mill, status.CodeServiceDown) {
+			t.Error("the program is not reported as down")
+		}
+	})
+}

@@ -187,8 +187,8 @@ func (e hostedEnv) removeAda() {
 func TestHosted_OutlivesTheInstallersHouseAndAccount(t *testing.T) {
 	withHostedService(t, 3, func(t *testing.T, e hostedEnv) {
 		hill := e.Boxes()[2]
-		if time.Sleep(time.Minute); e.runtime(e.oak).Running() != 0 || !e.hasFault(e.mill, status.CodeServiceDown) {
-			t.Fatal("the program runs without consent, or is not reported as down")
+		if time.Sleep(time.Minute); e.runtime(e.oak).Running() != 0 || e.hasFault(e.mill, status.CodeServiceDown) {
+			t.Fatal("the program runs without consent, or is reported as down before anybody has allowed it")
 		}
 		e.consent(e.oak, hill)
 		for _, want := range []string{"[/notes first]", " KEY=s3cret-notes", "LANG=C", "AWS_ENDPOINT_URL=http://240.0.0.1:9000"} {

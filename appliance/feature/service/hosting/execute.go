@@ -34,6 +34,8 @@ type execution struct {
 
 // execute implements [supervisor.Supervisor.Execute].
 func (w *worker) execute(stop, kill context.Context, g supervisor.Grant) error {
+	w.isStarting.Store(true)
+	defer w.isStarting.Store(false)
 	w.copyLock <- struct{}{}
 	defer func() { <-w.copyLock }()
 	e := &execution{worker: w, target: *w.target.Load(), fenced: w.copy.store.Fenced(w.runner.ETag(g.RunID))}
@@ -45,6 +47,7 @@ func (w *worker) execute(stop, kill context.Context, g supervisor.Grant) error {
 	defer cancel()
 	defer context.AfterFunc(w.shutdown, func() { time.AfterFunc(StopTimeout+shutdownSaveTimeout, cancel) })()
 	err := e.run(stop, saving, g)
+	w.isStarting.Store(false)
 	isRequested := errors.Is(err, supervisor.ErrRestart) || stop.Err() != nil || kill.Err() != nil
 	if cause := context.Cause(stop); errors.Is(cause, supervisor.ErrHung) {
 		err, isRequested, saving = cause, false, w.shutdown // kill may be done, but the run still holds the lease

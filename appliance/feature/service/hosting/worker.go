@@ -43,6 +43,7 @@ type worker struct {
 
 	target        atomic.Pointer[target]
 	isUnwanted    atomic.Bool   // the box should not run the service at the moment
+	isStarting    atomic.Bool   // the box holds the lease, and the program has not ended yet
 	prepareAgain  chan struct{} // wakes standBy
 	circleChanged chan struct{} // makes the running program's settings be compared
 	runner        Runner
@@ -199,6 +200,9 @@ func (w *worker) currentStatus() BoxStatus {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	status := w.status
+	if status.State == StateReady && w.isStarting.Load() {
+		status.State = StateStarting
+	}
 	if w.program != nil || w.isUnsaved {
 		status.SavedAgo = time.Since(w.savedAt)
 	}

@@ -11,6 +11,7 @@ package lease
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -104,6 +105,14 @@ type Bucket interface {
 
 // boxMetadataKey names the metadata of the lease that holds the ID of the holder's box.
 const boxMetadataKey = "box"
+
+// WasNeverHeld reports whether the bucket is known to lack the key that every run publishes.
+func WasNeverHeld(ctx context.Context, b Bucket) bool {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	_, err := b.GetObject(ctx, catalog.RunKeyName, raftnode.LocalRead)
+	return errors.Is(err, catalog.ErrNotFound)
+}
 
 // Holder returns the runner that last took the lease and its box, as far as this box knows. Both
 // are empty if the lease is free or cannot be read within two seconds.

@@ -64,16 +64,25 @@ func (m *Manager) Describe(ctx context.Context, s service.Service) *service.Prog
 func describeStatus(tr *i18n.Translator, o *service.ProgramOverview, places []place, statuses []hosting.BoxStatus) {
 	sentences := map[hosting.State][]string{}
 	var saved []string
+	isActive := func(s hosting.BoxStatus) bool {
+		return s.State == hosting.StateRunning || s.State == hosting.StateStarting
+	}
 	for _, p := range places {
 		s := hosting.BoxStatus{State: stateOffline}
 		if i := slices.IndexFunc(statuses, func(s hosting.BoxStatus) bool { return s.Box == p.id }); i >= 0 {
 			s = statuses[i]
 		}
 		box := describeBox(tr, p, s)
+		if s.State == hosting.StateFailed && !slices.ContainsFunc(statuses, isActive) { // the boxes usually fail alike
+			box.Status = describeState(tr, p, hosting.BoxStatus{State: s.State})
+			if cause := describeProblem(tr, s.Problem, s.FreeMemoryMiB); !slices.Contains(o.Warnings, cause) {
+				o.Warnings = append(o.Warnings, cause)
+			}
+		}
 		o.Boxes, sentences[s.State] = append(o.Boxes, box), append(sentences[s.State], describeState(tr, p, s))
 		// A box whose program has ended may still have changes that it cannot save.
 		o.IsRunning, o.Warnings = o.IsRunning || s.State == hosting.StateRunning, append(o.Warnings, warnings(tr, s)...)
-		if s.SavedAgo > 0 && len(o.Volumes) > 0 && (s.State == hosting.StateRunning || s.State == hosting.StateStarting) {
+		if s.SavedAgo > 0 && len(o.Volumes) > 0 && isActive(s) {
 			saved = []string{describeSaved(tr, s.SavedAgo)}
 		}
 	}
@@ -81,7 +90,10 @@ func describeStatus(tr *i18n.Translator, o *service.ProgramOverview, places []pl
 		o.Warnings = append(o.Warnings, tr.Translate("program.warning.no-volumes"))
 	}
 	active := slices.Concat(sentences[hosting.StateRunning], sentences[hosting.StateStarting])
-	waiting := slices.Concat(sentences[hosting.StateFailed], sentences[hosting.StatePreparing], sentences[hosting.StateBlocked])
+	waiting := slices.Concat(sentences[hosting.StatePreparing], sentences[hosting.StateBlocked])
+	if sentences[hosting.StateFailed] != nil {
+		waiting = slices.Insert(waiting, 0, tr.Translate("program.status.failed"))
+	}
 	switch ready := sentences[hosting.StateReady]; {
 	case active != nil:
 		if ready == nil && sentences[hosting.StatePreparing] == nil {

@@ -126,8 +126,9 @@ func (r *Registry) checkAccount(by api.Caller, op api.Declaration) error {
 	switch {
 	case r.cfg.Circle.HasRetired() && !(isBoxKeeper && (op.Access == api.BoxKeeper || op.Monitoring)):
 		return ErrRetired // only the keeper may still monitor and maintain the machine
-	case op.Access == api.BoxKeeper && !isBoxKeeper:
-		return ErrNotBoxKeeper
+	case op.Access == api.BoxKeeper && !isBoxKeeper: // the public name leads to any box
+		box, _ := members.Box(cmp.Or(r.cfg.BoxID, r.cfg.Circle.BoxID()))
+		return &i18n.Error{Key: "ops.not-box-keeper.named", Args: []any{"box", box.Name}, StableCode: api.CodeForbidden, Status: http.StatusForbidden, Cause: ErrNotBoxKeeper}
 	case op.Access == api.Keeper && !isActiveKeeper(r.cfg.Circle, by.Account):
 		return ErrNotKeeper
 	case op.NeedsPassword && by.Credential == api.BySession && !by.IsConfirmed:

@@ -49,6 +49,8 @@ func RefusalMessageKey(s site.Site, withLink bool) string {
 		return "gate.link.ended"
 	case s.Audience == circlestate.AudienceLinkHolders:
 		return "gate.link"
+	case s.Audience == circlestate.AudienceMembers && s.IsService:
+		return "gate.managers.login"
 	case s.Audience == circlestate.AudienceMembers:
 		return EditorsOnlyMessageKey(s)
 	}

@@ -85,6 +85,7 @@ func redirectIfDone(q *page.Request, err error, to, messageKey string) error {
 // listBody is the template data of the list of buckets and access keys.
 type listBody struct {
 	Buckets, Deleted []bucket.Bucket
+	HasOnlyServices  bool
 	Keys             []bucket.Key
 	Orphans          orphanList
 	NewKey           *page.CopyableText
@@ -100,13 +101,17 @@ func (p *Pages) renderList(q *page.Request, f *page.Form) error {
 		return err
 	}
 	body := listBody{Keys: keys, Orphans: orphans, NewKey: takeNewKey(q), FormatTime: q.FormatTime}
+	var ofServices []bucket.Bucket // come last, so that the form for a new key does not preselect one
 	for _, b := range list {
-		if b.DeletedAt.IsZero() {
+		if b.DeletedAt.IsZero() && b.IsService {
+			ofServices = append(ofServices, b)
+		} else if b.DeletedAt.IsZero() {
 			body.Buckets = append(body.Buckets, b)
 		} else if canManage(b, user) {
 			body.Deleted = append(body.Deleted, b)
 		}
 	}
+	body.HasOnlyServices, body.Buckets = body.Buckets == nil && ofServices != nil, append(body.Buckets, ofServices...)
 	return q.Render("buckets", page.Page{Title: q.Translate("bucket.title"), ActiveTab: "more", ExtraStylesheet: stylesheet, Form: f, Body: body})
 }
 

@@ -78,6 +78,11 @@ func (s programStatus) CanMove() bool {
 	return s.IsRunning && slices.ContainsFunc(s.Boxes, func(b service.BoxOverview) bool { return b.State == "ready" })
 }
 
+// HasFailed reports whether the program runs nowhere because it has failed.
+func (s programStatus) HasFailed() bool {
+	return !s.IsRunning && slices.ContainsFunc(s.Boxes, func(b service.BoxOverview) bool { return b.State == "failed" })
+}
+
 func (p *Pages) handleLiveStatus(q *page.Request, s service.Service) error {
 	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
 		now, err := p.Services.Lookup(q.UserSession.Account, s.Name)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"strings"
 
 	"redhen/appliance/feature/site"
 	"redhen/appliance/files/space"
@@ -21,8 +22,11 @@ type keeperSiteEntry struct {
 }
 
 // visibleTitle returns the title of s if the user may view the site, and a placeholder otherwise.
+// Keepers may know the name of every service.
 func (q *request) visibleTitle(s site.Site) string {
-	if s.IsVisibleTo(q.UserSession.Account) {
+	if s.IsService {
+		return s.Name
+	} else if s.IsVisibleTo(q.UserSession.Account) {
 		return s.Title
 	}
 	return q.Translate("sites.box.unshown")
@@ -179,31 +183,27 @@ func (q *request) handleResolveOrphan(f *page.Form) error {
 func (p *Pages) AccountClosureNotice(r *page.Request, user ident.AccountID) string {
 	q := &request{p, r}
 	all, _ := p.Sites.WithServices().List() // if sites cannot be read, closing the account would fail too
-	var shared, soleEditor, hosted []string
-	for _, s := range all {
-		if s.DeletedAt.IsZero() && s.HasEditor(user) && s.IsService && s.ServiceSettings().Program != nil {
-			hosted = append(hosted, q.visibleTitle(s))
+	var sentences []string
+	for _, rule := range []struct {
+		key     string
+		applies func(site.Site) bool
+	}{
+		{"sites.after", func(s site.Site) bool { return !s.IsService }},
+		{"sites.after.shared", func(s site.Site) bool { return !s.IsService && len(s.EditorIDs) > 1 }},
+		{"sites.after.alone", func(s site.Site) bool { return !s.IsService && len(s.EditorIDs) == 1 }},
+		{"sites.after.hosted", func(s site.Site) bool { return s.IsService && s.ServiceSettings().Program != nil }},
+		{"sites.after.managed", func(s site.Site) bool { return s.IsService && len(s.EditorIDs) > 1 }},
+		{"sites.after.unmanaged", func(s site.Site) bool { return s.IsService && len(s.EditorIDs) == 1 }},
+	} {
+		var titles []string
+		for _, s := range all {
+			if s.DeletedAt.IsZero() && s.HasEditor(user) && rule.applies(s) {
+				titles = append(titles, q.visibleTitle(s))
+			}
 		}
-		switch {
-		case !s.DeletedAt.IsZero() || !s.HasEditor(user):
-		case len(s.EditorIDs) > 1:
-			shared = append(shared, q.visibleTitle(s))
-		default:
-			soleEditor = append(soleEditor, q.visibleTitle(s))
+		if titles != nil {
+			sentences = append(sentences, q.Translate(rule.key, "titles", q.Translator.FormatFileNames(titles, 0)))
 		}
 	}
-	if len(shared)+len(soleEditor) == 0 {
-		return ""
-	}
-	text := q.Translate("sites.after")
-	if len(hosted) > 0 {
-		text += " " + q.Translate("sites.after.hosted", "titles", q.Translator.FormatFileNames(hosted, 0))
-	}
-	if len(shared) > 0 {
-		text += " " + q.Translate("sites.after.shared", "titles", q.Translator.FormatFileNames(shared, 0))
-	}
-	if len(soleEditor) > 0 {
-		text += " " + q.Translate("sites.after.alone", "titles", q.Translator.FormatFileNames(soleEditor, 0))
-	}
-	return text
+	return strings.Join(sentences, " ")
 }
