@@ -92,7 +92,9 @@ func (a *Appliance) openOIDCProvider() {
 		IsLeader:      func(ctx context.Context) bool { return a.gateway.CircleLeader(ctx) == a.boxIdentity.ID },
 		PeerTransport: func(box ident.BoxID) http.RoundTripper { return peerhttp.Transport(a.p2pHost, box, oidcPeerEndpoint) },
 
-		PresetRedirectURIs: func(s serviceregistry.Service) []string { return a.serviceConsole().PresetRedirectURIs(s) },
+		PresetRedirectURIs: func(s serviceregistry.Service) []string {
+			return serviceregistry.PresetRedirectURIs(s, a.gateway.SiteHosts.CircleDomain(), a.gateway.OriginForHost)
+		},
 	})
 	peerhttp.Handle(a.p2pHost, oidcPeerEndpoint, http.HandlerFunc(a.oidcProvider.ServeForwardedToken))
 }

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -230,18 +229,11 @@ func (a *app) printServiceLog(ctx context.Context, as string, args []string) err
 	})
 }
 
-// maxCommandInput limits the input of "service exec", so that it fits in a request.
-const maxCommandInput = 32 << 10
-
 func (a *app) serviceExecCommand() *cobra.Command {
-	var readsInput bool
-	cmd := commandWithProgramArgs("exec NAME -- COMMAND [ARGUMENT...]", "Run a command in the container of a hosted service", func(ctx context.Context, as, name string, args []string) (err error) {
+	return commandWithProgramArgs("exec NAME -- COMMAND [ARGUMENT...]", "Run a command in the container of a hosted service", func(ctx context.Context, as, name string, args []string) (err error) {
 		r := api.ExecRequest{Service: name, As: as, Args: args}
 		if len(args) == 1 { // a whole line in quotes
 			r.Args, err = settingtext.Command(args[0])
-		}
-		if err == nil && readsInput {
-			r.Input, err = a.readCommandInput()
 		}
 		if err != nil || len(args) == 0 {
 			return &usageError{cmp.Or(err, errors.New("give the command after --"))}
@@ -258,21 +250,6 @@ func (a *app) serviceExecCommand() *cobra.Command {
 		}
 		return &api.Error{Code: "command-failed", Message: fmt.Sprintf("The command ended with exit code %d.", out.ExitCode)}
 	})
-	cmd.Flags().BoolVar(&readsInput, "stdin", false, "pass up to 32 KiB of text from standard input to the command")
-	return cmd
-}
-
-func (a *app) readCommandInput() (string, error) {
-	if a.remote != nil { // the password for the box comes first
-		if _, _, err := a.remote.credentials(); err != nil {
-			return "", err
-		}
-	}
-	input, err := io.ReadAll(io.LimitReader(a.stdin, maxCommandInput+1))
-	if len(input) > maxCommandInput || !utf8.Valid(input) {
-		err = errors.New("the input must be text of at most 32 KiB")
-	}
-	return string(input), err
 }
 
 func (a *app) serviceHistoryCommand() *cobra.Command {

@@ -20,7 +20,7 @@ func TestServiceInstall_SendsItsFlags(t *testing.T) {
 		"update s --image i --registry-login ada":                                                                              `{"image":"i","registry_login":"ada","registry_password":"second"}`,
 		"update s --cross-architectures=false --":                                                                              `{"args":[],"cross_architectures":false}`,
 		"install s --archive wiki.tar":                                                                                         `{"image":"wiki.tar"}ARCHIVE`,
-		"exec s --stdin -- cat -n":                                                                                             `{"args":["cat","-n"],"input":"second\n"}`,
+		"exec s -- cat -n":                                                                                                     `{"args":["cat","-n"]}`,
 		"install s --image i --secret-env A=value":                                                                             "",
 		"install s --image i --memory lots":                                                                                    "",
 		"install s --archive missing.tar":                                                                                      "",

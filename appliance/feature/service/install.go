@@ -158,11 +158,7 @@ func (r Registry) Discard(ctx context.Context, user ident.AccountID, s Service) 
 
 // PresetRedirectURIs returns the addresses to which the login of a preset returns. They follow the
 // service's host names, so they need no registration.
-func (c Console) PresetRedirectURIs(s Service) []string {
-	return presetRedirectURIs(s, c.Hostnames.CircleDomain(), c.OriginForHost)
-}
-
-func presetRedirectURIs(s Service, domain string, originForHost func(string) string) (uris []string) {
+func PresetRedirectURIs(s Service, domain string, originForHost func(string) string) (uris []string) {
 	p, ok := preset.ByName(cmp.Or(s.Program, &circlestate.Program{}).Preset)
 	if !ok || domain == "" {
 		return nil

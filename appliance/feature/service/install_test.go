@@ -24,13 +24,13 @@ func TestPresetRedirectURIs_FollowTheHostNames(t *testing.T) {
 	origin := func(host string) string { return "https://" + host + ":8443" }
 	s.Name, s.CustomDomains = "git", []string{"code.example"}
 	for _, p := range []*circlestate.Program{nil, {}} {
-		if s.Program = p; presetRedirectURIs(s, "hens.example", origin) != nil {
+		if s.Program = p; PresetRedirectURIs(s, "hens.example", origin) != nil {
 			t.Error("a service without a preset has implicit redirect addresses")
 		}
 	}
 	s.Program.Preset = "gitea"
 	want := []string{"https://git.hens.example:8443/user/oauth2/redhen/callback", "https://code.example:8443/user/oauth2/redhen/callback"}
-	if got := presetRedirectURIs(s, "hens.example", origin); !slices.Equal(got, want) {
+	if got := PresetRedirectURIs(s, "hens.example", origin); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

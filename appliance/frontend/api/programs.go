@@ -81,7 +81,6 @@ type ExecRequest struct {
 	Service string   `json:"-" path:"service"`
 	As      string   `json:"-" query:"as" self:"true"` // the login name of the user who acts
 	Args    []string `json:"args"`
-	Input   string   `json:"input,omitempty"` // for its standard input
 }
 
 // AllowHostingRequest gives consent to a service. If it has limits, the request is refused if the

@@ -220,7 +220,7 @@ func TestHosted_StartsNoOutdatedImageAndLimitsCommands(t *testing.T) {
 		var commands sync.WaitGroup
 		for range hosting.MaxCommands + 1 {
 			commands.Go(func() {
-				if out, _ := e.oak.ProgramHost().Exec(t.Context(), e.service, []string{"ls"}, nil); strings.Contains(out.String(), "too many") {
+				if out, _ := e.oak.ProgramHost().Exec(t.Context(), e.service, []string{"ls"}); strings.Contains(out.String(), "too many") {
 					refused.Add(1)
 				}
 			})

@@ -194,8 +194,8 @@ func TestHosted_OutlivesTheInstallersHouseAndAccount(t *testing.T) {
 		for _, want := range []string{"[/notes first]", " KEY=s3cret-notes", "LANG=C", "AWS_ENDPOINT_URL=http://240.0.0.1:9000"} {
 			e.expect(e.mill, "", want)
 		}
-		out, err := e.mill.ProgramHost().Exec(t.Context(), e.service, []string{"echo", "a b"}, []byte("input"))
-		if err != nil || out.String() != "echo|a b\ninput" || out.ExitCode != 1 || out.Box != e.oak.ID() {
+		out, err := e.mill.ProgramHost().Exec(t.Context(), e.service, []string{"echo", "a b"})
+		if err != nil || out.String() != "echo|a b\n" || out.ExitCode != 1 || out.Box != e.oak.ID() {
 			t.Errorf("the command gave %+v, %v", out, err)
 		}
 		if logs := e.mill.ProgramHost().Log(t.Context(), e.service); len(logs) != 1 || !strings.Contains(logs[0].String(), "started with [/notes first]") {
@@ -276,7 +276,7 @@ func TestHosted_FollowsTheRecord(t *testing.T) {
 
 		e.change(func(p *circlestate.Program) { p.IsStopped = true })
 		e.await(e.oak, hosting.StateStopped, "")
-		if _, err := e.oak.ProgramHost().Exec(t.Context(), e.service, []string{"ls"}, nil); !errors.Is(err, hosting.ErrNotRunning) || e.hasFault(e.oak, status.CodeServiceDown) {
+		if _, err := e.oak.ProgramHost().Exec(t.Context(), e.service, []string{"ls"}); !errors.Is(err, hosting.ErrNotRunning) || e.hasFault(e.oak, status.CodeServiceDown) {
 			t.Errorf("a stopped service is reported as down, or runs a command: %v", err)
 		}
 	})

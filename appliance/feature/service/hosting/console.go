@@ -15,7 +15,7 @@ import (
 
 const (
 	// MaxLogBytes is how much of a program's newest output a box keeps. It is also the limit on the
-	// output and on the input of a command.
+	// output of a command.
 	MaxLogBytes = 256 << 10
 	// ExecTimeout is how long a command may run.
 	ExecTimeout = 5 * time.Minute
@@ -88,15 +88,14 @@ func (h *Host) localLog(_ context.Context, id ident.ShardID) (Output, error) {
 type execRequest struct {
 	Service ident.ShardID `json:"service"`
 	Args    []string      `json:"args"`
-	Stdin   []byte        `json:"stdin"`
 }
 
 // Exec runs a command in the container of a service, at whichever box runs it, and waits for it to
 // end. It never repeats the command.
-func (h *Host) Exec(ctx context.Context, id ident.ShardID, args []string, stdin []byte) (Output, error) {
+func (h *Host) Exec(ctx context.Context, id ident.ShardID, args []string) (Output, error) {
 	for _, s := range h.Statuses(ctx, id) {
 		if s.State == StateRunning || s.State == StateStarting {
-			return ask(ctx, h, s.Box, execCall, execRequest{id, args, stdin}, h.localExec)
+			return ask(ctx, h, s.Box, execCall, execRequest{id, args}, h.localExec)
 		}
 	}
 	return Output{}, ErrNotRunning
@@ -116,7 +115,7 @@ func (h *Host) localExec(ctx context.Context, req execRequest) (Output, error) {
 	code, err := 0, errors.New("too many commands are running")
 	if release, ok := h.commands.Acquire(req.Service, MaxCommands); ok {
 		defer release()
-		code, err = program.Exec(ctx, req.Args, bytes.NewReader(req.Stdin), &buffer)
+		code, err = program.Exec(ctx, req.Args, nil, &buffer)
 	}
 	if err != nil { // the manager still needs the output until then
 		buffer.note("the command did not finish: %v", err)

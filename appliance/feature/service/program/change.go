@@ -240,11 +240,6 @@ func (c *Change) Apply(ctx context.Context, progress func(done, total int64)) (e
 			return err
 		}
 		defer end()
-		release, ok := m.saving.Acquire(r.Service, 1)
-		if !ok {
-			return errBusy
-		}
-		defer release()
 	}
 	s, err := m.cfg.Services.Lookup(r.User, r.Service)
 	if err != nil && !r.IsUpdate {
@@ -282,7 +277,7 @@ func (c *Change) commit(ctx context.Context, s service.Service) error {
 		}
 	}
 	maps.Copy(secrets, r.SecretEnv)
-	// While the image was stored, another box may have installed a program or replaced the service.
+	// While the image was stored, another request may have installed a program or replaced the service.
 	if now, err := m.cfg.Services.Lookup(r.User, r.Service); err != nil || now.ID != s.ID {
 		return cmp.Or(err, error(errUnknown))
 	} else if now.IsHosted() && !r.IsUpdate {

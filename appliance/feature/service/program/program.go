@@ -51,7 +51,6 @@ type Config struct {
 type Manager struct {
 	cfg       Config
 	transfers slots.Counter[ident.AccountID] // the empty key counts those of all users
-	saving    slots.Counter[string]          // by the name of the service
 }
 
 // New returns a Manager.
@@ -123,7 +122,7 @@ func (m *Manager) Log(ctx context.Context, user ident.AccountID, name string) ([
 }
 
 // Exec runs a command in the container of a service, and waits for it to end.
-func (m *Manager) Exec(ctx context.Context, user ident.AccountID, name string, args []string, stdin []byte) (service.Output, error) {
+func (m *Manager) Exec(ctx context.Context, user ident.AccountID, name string, args []string) (service.Output, error) {
 	s, err := m.lookup(user, name)
 	if err != nil {
 		return service.Output{}, err
@@ -131,7 +130,7 @@ func (m *Manager) Exec(ctx context.Context, user ident.AccountID, name string, a
 		return service.Output{}, i18n.NewError("program.error.no-command")
 	}
 	m.cfg.Logger.Info("running a command in a service", "service", name, "account", user) // the arguments may hold a password
-	out, err := m.cfg.Host.Exec(ctx, s.ID, args, stdin)
+	out, err := m.cfg.Host.Exec(ctx, s.ID, args)
 	if errors.Is(err, hosting.ErrNotRunning) {
 		return service.Output{}, i18n.Conflict("service-not-running", "program.error.not-running")
 	} else if err != nil {

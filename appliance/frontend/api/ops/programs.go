@@ -135,7 +135,7 @@ func (p Programs) exec(ctx context.Context, user manager, in api.ExecRequest) (s
 		return service.Output{}, err
 	}
 	user.audit.Record(user.id, audit.ProgramCommand, in.Service) // first, because the command may outlast the request
-	return p.Manager.Exec(ctx, user.id, in.Service, in.Args, []byte(in.Input))
+	return p.Manager.Exec(ctx, user.id, in.Service, in.Args)
 }
 
 func (p Programs) listHosting(ctx context.Context, _ api.Caller, _ api.None) ([]service.HostingOverview, error) {

@@ -215,10 +215,9 @@ func (*process) Freeze() error              { return nil }
 func (*process) Thaw() error                { return nil }
 func (*process) BytesOutsideVolumes() int64 { return 0 }
 
-// Exec prints its arguments, separated by "|", and its input. The exit code is the number of
-// arguments after the first.
-func (*process) Exec(_ context.Context, args []string, stdin io.Reader, output io.Writer) (int, error) {
+// Exec prints its arguments, separated by "|". The exit code is the number of arguments after the
+// first.
+func (*process) Exec(_ context.Context, args []string, _ io.Reader, output io.Writer) (int, error) {
 	fmt.Fprintln(output, strings.Join(args, "|"))
-	_, err := io.Copy(output, stdin)
-	return len(args) - 1, err
+	return len(args) - 1, nil
 }

@@ -80,17 +80,7 @@ func (p *Pages) installationOf(q *page.Request) (*installation, page.JobState[ap
 // progressBody is the template data of a running installation.
 type progressBody struct {
 	api.ProgramProgress
-	Service, Text string
-}
-
-func newProgressBody(q *page.Request, p api.ProgramProgress) progressBody {
-	text := q.Translate("program.progress", "done", q.Translator.FormatBytes(p.DoneBytes), "total", q.Translator.FormatBytes(p.TotalBytes))
-	if p.TotalBytes == 0 {
-		text = q.Translate("program.progress.begin")
-	} else if p.DoneBytes == p.TotalBytes {
-		text = q.Translate("program.progress.check")
-	}
-	return progressBody{p, q.R.PathValue("service"), text}
+	Service string
 }
 
 // handleProgress shows a running installation. After a failure it shows the form again. After a
@@ -99,7 +89,7 @@ func (p *Pages) handleProgress(q *page.Request) error {
 	name := q.R.PathValue("service")
 	i, state := p.installationOf(q)
 	if state.Running {
-		return q.Render("program-progress", page.Page{Title: name, ActiveTab: "more", AutoUpdates: true, Body: newProgressBody(q, state.Progress)})
+		return q.Render("program-progress", page.Page{Title: name, ActiveTab: "more", AutoUpdates: true, Body: progressBody{state.Progress, name}})
 	}
 	p.installations.replace(i)
 	s, err := p.Services.Lookup(q.UserSession.Account, name)
@@ -126,7 +116,7 @@ func (p *Pages) handleLiveProgress(q *page.Request) error {
 	}
 	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
 		_, state := p.installationOf(q)
-		html, err := q.RenderFragment("program-progress", "progress", newProgressBody(q, state.Progress))
+		html, err := q.RenderFragment("program-progress", "progress", state.Progress)
 		return html, nil, err
 	})
 }
