@@ -239,7 +239,7 @@ night-vm: ## Install the Debian package; boot, update and damage the images in v
 night-homes: ## Give a Raspberry Pi to a second home behind NAT, burn the first home, and find all photos
 	$(NIGHT) -v ./cmd/redhen/e2e/pihomes
 
-night-hosting: ## Host Gitea and Fossil, and burn the installer's house
+night-hosting: ## Host Gitea and Fossil, and burn the installer's house, also with three flashed boxes
 	$(NIGHT) -v ./cmd/redhen/e2e/hosted
 
 night-encryption: ## Lock and unlock each image in a virtual machine; needs a quiet machine

@@ -47,8 +47,7 @@ const (
 	// stay for later runs on the same day.
 	imageDirEnv = "REDHEN_IMAGE_DIR"
 
-	issuer      = "https://" + circleDomain
-	waitTimeout = 5 * time.Minute
+	issuer = "https://" + circleDomain
 )
 
 func TestMain(m *testing.M) { os.Exit(boxproc.RunTestsWithRedhenBinary(m.Run)) }
@@ -58,6 +57,7 @@ var must = testkit.Must
 // internet is the test's own network namespace, which routes between the houses.
 type internet struct {
 	t            *testing.T
+	timeout      time.Duration // of every wait
 	ca           *publicname.PebbleCA
 	registry     *imagetest.Registry
 	stopRegistry func() error
@@ -71,7 +71,7 @@ func withInternet(t *testing.T, test func(*internet)) {
 	if !containertest.Enter(t) {
 		return
 	}
-	n := &internet{t: t, registry: imagetest.NewRegistry(t, nil)}
+	n := &internet{t: t, timeout: 5 * time.Minute, registry: imagetest.NewRegistry(t, nil)}
 	n.run("ip addr add "+publicIP+"/32 dev lo", "ip addr add "+homeIP+"/32 dev lo")
 	must(t, os.WriteFile("/proc/sys/net/ipv4/ip_forward", []byte("1"), 0))
 	records := "$TTL 60\n@ SOA ns admin 1 3600 600 86400 5\n@ NS ns\nns A " + publicIP + "\n"
@@ -160,7 +160,7 @@ func (n *internet) trustLayer() []byte {
 func (n *internet) await(what string, try func() error) {
 	n.t.Helper()
 	lastLog := time.Now()
-	took := testkit.Eventually(n.t, waitTimeout, 500*time.Millisecond, func() error {
+	took := testkit.Eventually(n.t, n.timeout, 500*time.Millisecond, func() error {
 		err := try()
 		if err != nil && time.Since(lastLog) > 30*time.Second {
 			lastLog = time.Now()
@@ -182,7 +182,7 @@ func (n *internet) newBrowser(ip, host string) browser {
 	// The dialer divides its timeout among the addresses of a name.
 	dialer := &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(ip)}, Timeout: 6 * time.Second}
 	transport := &http.Transport{DialContext: dialer.DialContext, TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}
-	return browser{&pagetest.Browser{T: n.t, Host: host, Header: http.Header{}, Client: http.Client{Jar: jar, Transport: transport, Timeout: waitTimeout}}}
+	return browser{&pagetest.Browser{T: n.t, Host: host, Header: http.Header{}, Client: http.Client{Jar: jar, Transport: transport, Timeout: n.timeout}}}
 }
 
 // newVisitor returns a browser on the internet.
