@@ -146,6 +146,9 @@ func (s spaceStore) Barrier(ctx context.Context) error {
 }
 
 func translateStoreError(err error) error {
+	if errors.Is(err, raftnode.ErrPartitioned) || errors.Is(err, raftnode.ErrCommitTimeout) {
+		return fmt.Errorf("%w: %w", objects.ErrUnavailable, spaceprovider.TranslateNodeError(err))
+	}
 	if err = spaceprovider.TranslateNodeError(err); errors.Is(err, space.ErrFull) {
 		return fmt.Errorf("%w: %w", objects.ErrFull, err)
 	}

@@ -26,6 +26,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"redhen/appliance/feature/service/image/imagetest"
+	"redhen/appliance/feature/service/objects"
 	"redhen/appliance/feature/service/objects/objectstest"
 	"redhen/appliance/i18n"
 )
@@ -321,6 +322,33 @@ func TestImport_ReadsArchivesAndItsOwnExport(t *testing.T) {
 			t.Errorf("archive %d: Import = %+v, %v", i, got, err)
 		}
 	}
+}
+
+// outageStore is unavailable for a while after its first write.
+type outageStore struct {
+	Store
+	outage time.Duration
+	end    time.Time
+}
+
+func (s *outageStore) Put(ctx context.Context, name string, body io.Reader, meta []byte) error {
+	if s.end.IsZero() {
+		s.end = time.Now().Add(s.outage)
+	} else if time.Now().Before(s.end) {
+		return objects.ErrUnavailable
+	}
+	return s.Store.Put(ctx, name, body, meta)
+}
+
+func TestImport_OutlastsAShortOutage(t *testing.T) {
+	archive := imagetest.Archive(t, build(t, "amd64", "x"))
+	synctest.Test(t, func(t *testing.T) {
+		for outage, want := range map[time.Duration]error{time.Minute: nil, time.Hour: objects.ErrUnavailable} {
+			if _, err := importBytes(t, &outageStore{Store: objectstest.New(), outage: outage}, archive, Options{}); !errors.Is(err, want) {
+				t.Errorf("with an outage of %v: %v, want %v", outage, err, want)
+			}
+		}
+	})
 }
 
 func TestImport_RefusesBadArchives(t *testing.T) {

@@ -15,10 +15,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
+	"redhen/appliance/feature/service/objects"
 	"redhen/appliance/i18n"
+	"redhen/provision/sleep"
 )
 
 // maxManifests limits the manifests and indexes that are read for one image.
@@ -199,11 +202,13 @@ func (s *Source) Save(ctx context.Context, store Store, progress func(done, tota
 	if err := s.image.write(ctx, store, pendingPrefix+strings.TrimPrefix(s.digest, "sha256:")); err != nil {
 		return err
 	}
-	var done int64
-	err := s.copyBlobs(ctx, store, func(n int64) {
-		if done += n; progress != nil {
-			progress(done, s.totalBytes)
-		}
+	err := outlastOutage(ctx, func() error {
+		var done int64
+		return s.copyBlobs(ctx, store, func(n int64) {
+			if done += n; progress != nil {
+				progress(done, s.totalBytes)
+			}
+		})
 	})
 	if err != nil {
 		return err
@@ -213,7 +218,18 @@ func (s *Source) Save(ctx context.Context, store Store, progress func(done, tota
 			return err
 		}
 	}
-	return s.image.write(ctx, store, recordName(s.digest))
+	return outlastOutage(ctx, func() error { return s.image.write(ctx, store, recordName(s.digest)) })
+}
+
+// outlastOutage repeats a write for about two minutes while the store is unavailable. Copying an
+// image can take an hour, and home lines drop out for seconds.
+func outlastOutage(ctx context.Context, write func() error) error {
+	const retries, delay = 12, 10 * time.Second
+	err := write()
+	for i := 0; i < retries && errors.Is(err, objects.ErrUnavailable) && sleep.For(ctx, delay) == nil; i++ {
+		err = write()
+	}
+	return err
 }
 
 func (s *Source) copyBlobs(ctx context.Context, store Store, report func(int64)) error {

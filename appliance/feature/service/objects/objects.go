@@ -34,6 +34,8 @@ var (
 	ErrFenced = errors.New("the run no longer holds the lease")
 	// ErrFull means that a quota or a full disk refused an object. Deletions still work.
 	ErrFull = errors.New("no room for the object")
+	// ErrUnavailable means that too few houses answer at the moment. A write may still take effect.
+	ErrUnavailable = errors.New("the store is unavailable")
 )
 
 // Entry describes an object.
