@@ -29,7 +29,7 @@ func TestFaults_LeaveOneHistory(t *testing.T) {
 			}},
 			{"disconnected", func(h *house) func() {
 				reconnect := h.cutLine()
-				must(t, h.writeNote("only in the disconnected house"))
+				must(t, h.writeNote("unreplicated-note"))
 				return reconnect
 			}},
 		} {
@@ -43,7 +43,7 @@ func TestFaults_LeaveOneHistory(t *testing.T) {
 
 			successor := a.awaitHolder(others, "running")
 			history := others[0].readNotes()
-			if outage := time.Since(failedAt); outage > maxOutage || !strings.HasPrefix(history, earlier) || strings.Contains(history, "only in") {
+			if outage := time.Since(failedAt); outage > maxOutage || !strings.HasPrefix(history, earlier) || strings.Contains(history, "unreplicated-note") {
 				t.Errorf("after %v, the notes are:\n%s", outage, history)
 			}
 			n.checkLoss(history, acks, failedAt)
