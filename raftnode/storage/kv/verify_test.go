@@ -50,8 +50,11 @@ func TestOpen_BitFlipsAreDetectedOrHarmless(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(3, 4))
 	found := 0
 	const flips = 300
+	// The file ends with pages that were never written. Each meta page says where they begin.
+	const pageCountOffset = 56
+	pages := max(binary.NativeEndian.Uint64(b[pageCountOffset:]), binary.NativeEndian.Uint64(b[pageSize+pageCountOffset:]))
 	for range flips {
-		at := rnd.IntN(len(b))
+		at := rnd.IntN(int(pages) * pageSize)
 		if rnd.IntN(2) == 0 {
 			at = at/pageSize*pageSize + rnd.IntN(80) // aim at page headers
 		}
