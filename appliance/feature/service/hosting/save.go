@@ -9,6 +9,7 @@ import (
 
 	"redhen/appliance/feature/service/objects"
 	"redhen/appliance/feature/service/snapshot"
+	"redhen/provision/sleep"
 )
 
 const (
@@ -46,7 +47,7 @@ func (e *execution) saveUntilExit(stop, held context.Context) error {
 func (e *execution) keepSaving(running, saving context.Context) error {
 	pauser := &snapshot.Pauser{Freeze: func(context.Context) error { return e.program.Freeze() }, Thaw: e.program.Thaw}
 	delay := snapshot.NextInterval(snapshot.Result{})
-	for wait(running, delay, nil); running.Err() == nil; wait(running, delay, nil) {
+	for sleep.For(running, delay) == nil {
 		start := time.Now()
 		result, err := e.save(saving, pauser)
 		if isHistoryTaken(err) {
@@ -95,7 +96,7 @@ func (e *execution) save(ctx context.Context, pauser *snapshot.Pauser) (snapshot
 // keepHouse does the work that the box with the lease does besides saving, until ctx is done.
 func (e *execution) keepHouse(ctx context.Context) {
 	var lastPrune time.Time
-	for wait(ctx, time.Minute, nil); ctx.Err() == nil; wait(ctx, housekeepingInterval, nil) {
+	for delay := time.Minute; sleep.For(ctx, delay) == nil; delay = housekeepingInterval {
 		outside := e.program.BytesOutsideVolumes()
 		e.update(func() { e.status.BytesOutsideVolumes = outside })
 		err := e.copy.replica.WriteBase(ctx, e.fenced)

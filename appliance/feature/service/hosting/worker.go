@@ -17,6 +17,7 @@ import (
 	"redhen/appliance/feature/service/tunnel"
 	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
+	"redhen/provision/sleep"
 	"redhen/provision/statedir"
 )
 
@@ -97,7 +98,7 @@ func (w *worker) run() {
 		if err := s.Run(w.ctx); err != nil { // the box's disk is full or failing
 			w.log.Error("cannot host the service", "err", err)
 			w.update(func() { w.status.setProblem(StateBlocked, err, ProblemBoxDiskFull) })
-			wait(w.ctx, catchUpInterval, nil)
+			_ = sleep.For(w.ctx, catchUpInterval) // the loop condition checks the context
 		}
 	}
 	standby.Wait()
