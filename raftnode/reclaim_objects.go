@@ -7,7 +7,7 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// discardCounter counts the bytes of the objects that a replica has replaced or deleted for good.
+// discardCounter counts the bytes of the objects that a replica has permanently replaced or deleted.
 // No quota covers them, and the regular sweep would remove their chunks only after a week.
 type discardCounter struct {
 	storedBytes    atomic.Int64 // the size of the space after the last object write

@@ -61,7 +61,7 @@ type Store interface {
 	// Barrier waits until Open and List see every completed write. It needs a majority, and waits
 	// for one until ctx is done.
 	Barrier(ctx context.Context) error
-	// Delete removes objects for good, in order and 1,000 at a time. They need not exist.
+	// Delete removes objects permanently, in order and 1,000 at a time. They need not exist.
 	Delete(ctx context.Context, names ...string) error
 	// Fenced returns the same store, but its writes fail with [ErrFenced] unless the service's lease
 	// has the given ETag.
