@@ -119,6 +119,7 @@ var (
 	PublicName     = add("Public name, DNS token", NotExported, ReplaceByHand, OldCircleOnly, Ended, Kept, NotCounted, "value/domain")
 	MailServer     = add("Mailbox for alerts", NotExported, ReplaceByHand, OldCircleOnly, Ended, Kept, NotCounted, "value/mail")
 	RecoveryCode   = add("Disk recovery code", NotExported, ReplaceByHand, Kept, Ended, Kept, NotCounted, "lock")
+	Backups        = add("Backup code and targets", NotExported, Replaced, OldCircleOnly, Ended, Kept, NotCounted, "value/backup")
 	ActivityLog    = add("Activity log", NotExported, Kept, Kept, Ended, Kept, NotCounted)
 )
 
