@@ -8,6 +8,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/i18n"
+	"redhen/appliance/system/papercode"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 	"redhen/provision/wire"
@@ -54,18 +55,18 @@ func (m *Manager) updatePolicy(ctx context.Context, change func(*policy) error) 
 // NewRecoveryCode generates a recovery code. The previous code keeps working until
 // [Manager.Enable] confirms the new one.
 func (m *Manager) NewRecoveryCode(ctx context.Context) (string, error) {
-	code := newCode()
+	code := papercode.DiskRecovery.New()
 	if err := m.updatePolicy(ctx, func(p *policy) error { p.PendingCode = code; return nil }); err != nil {
 		return "", err
 	}
-	return inGroups(code, codeGroupLen), nil
+	return papercode.InGroups(code, papercode.GroupLen), nil
 }
 
 // RecoveryCode returns the unconfirmed recovery code if there is one, and otherwise the current one.
 func (m *Manager) RecoveryCode() (string, error) {
 	p := m.readCircle().policy
 	if code := cmp.Or(p.PendingCode, p.Code); code != "" {
-		return inGroups(code, codeGroupLen), nil
+		return papercode.InGroups(code, papercode.GroupLen), nil
 	}
 	return "", ErrNoCode
 }
@@ -85,9 +86,9 @@ func (m *Manager) EnsureRecoveryCode(ctx context.Context) (string, error) {
 func (m *Manager) Enable(ctx context.Context, by ident.AccountID, lastGroup string) error {
 	var event string
 	err := m.updatePolicy(ctx, func(p *policy) error {
-		if event = ""; confirmsCode(lastGroup, p.PendingCode) {
+		if event = ""; papercode.Confirms(lastGroup, p.PendingCode) {
 			p.Code, event = p.PendingCode, eventNewCode
-		} else if !confirmsCode(lastGroup, p.Code) {
+		} else if !papercode.Confirms(lastGroup, p.Code) {
 			return ErrWrongSecret
 		}
 		if !p.Enabled {
@@ -149,13 +150,13 @@ func (m *Manager) DiskKey(box ident.BoxID) (string, error) {
 	if len(key) == 0 {
 		return "", ErrNoKey
 	}
-	return inGroups(hex.EncodeToString(key), keyGroupLen), nil
+	return papercode.InGroups(hex.EncodeToString(key), keyGroupLen), nil
 }
 
 // CheckSecret verifies that secret is the circle's recovery code or opens a key slot of this box.
 // It records a success in [Status.CheckedAt].
 func (m *Manager) CheckSecret(ctx context.Context, secret string) error {
-	if code, ok := parseCode(secret); !ok || code != m.readCircle().policy.Code {
+	if code, ok := papercode.DiskRecovery.Parse(secret); !ok || code != m.readCircle().policy.Code {
 		if _, err := load[keySlots](m.cfg.StateDir, statedir.KeySlotsFile).open(ctx, m.cfg.Hasher, m.throttler, secret); err != nil {
 			return err
 		}

@@ -16,6 +16,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/account/throttle"
 	"redhen/appliance/system/disklock/datadir"
+	"redhen/appliance/system/papercode"
 	"redhen/board/disk/fscrypt"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/unlock"
@@ -161,7 +162,7 @@ func TestClearKeyRule(t *testing.T) {
 
 const (
 	testPassword = "zwölf Hühner"
-	testCodeText = "0123456789abcdefghjkmnpqrs"
+	testCode     = "0123456789abcdefghjkmnpqrsab9w"
 )
 
 func fastHasher() *account.Hasher {
@@ -174,7 +175,7 @@ func testSlots(t testing.TB) (k keySlots, passwordRecord []byte) {
 	record, err := fastHasher().HashPassword(t.Context(), testPassword)
 	must(t, err)
 	must(t, k.setPasswords(t.Context(), fastHasher(), testDiskKey(), [][]byte{record}))
-	k.setCodes(testDiskKey(), "hens", policy{Code: withChecksum(testCodeText), Confirmations: 1})
+	k.setCodes(testDiskKey(), "hens", policy{Code: testCode, Confirmations: 1})
 	return k, record
 }
 
@@ -190,16 +191,16 @@ func expectOpens(t *testing.T, k keySlots, want bool, secrets ...string) {
 
 func TestKeySlots_AcceptTypingVariants(t *testing.T) {
 	k, record := testSlots(t)
-	code := inGroups(withChecksum(testCodeText), codeGroupLen)
+	code := papercode.InGroups(testCode, papercode.GroupLen)
 	expectOpens(t, k, true, testPassword, " zwo\u0308lf Hu\u0308hner ", code, strings.NewReplacer("0", "O", "1", "l", "-", " – ").Replace(code))
-	expectOpens(t, k, false, "", "zwölf hühner", code[1:], newCode())
+	expectOpens(t, k, false, "", "zwölf hühner", code[1:], papercode.DiskRecovery.New())
 	if file := wire.MustMarshal(k); bytes.Contains(file, filled(7)) || bytes.Contains(file, record[len(record)-32:]) {
 		t.Error("key slots contain the disk key or the password hash")
 	}
 }
 
 func TestWrongSecretError_TellsCodesFromPasswords(t *testing.T) {
-	code := inGroups(withChecksum(testCodeText), codeGroupLen)
+	code := papercode.InGroups(testCode, papercode.GroupLen)
 	for typed, want := range map[string]error{
 		code: errOtherCode, code[1:]: errMistypedCode, "x" + code[1:]: errMistypedCode, code + "7": errMistypedCode,
 		"oliver polishes all little violins": ErrWrongSecret, "summer2024": ErrWrongSecret, "": ErrWrongSecret,
@@ -214,7 +215,7 @@ func TestKeySlots_RewriteOnlyCorruptSlots(t *testing.T) {
 	k, record := testSlots(t)
 	before := wire.MustMarshal(k)
 	must(t, k.setPasswords(t.Context(), fastHasher(), testDiskKey(), [][]byte{record}))
-	k.setCodes(testDiskKey(), "hens", policy{Code: withChecksum(testCodeText), Confirmations: 1})
+	k.setCodes(testDiskKey(), "hens", policy{Code: testCode, Confirmations: 1})
 	if !bytes.Equal(before, wire.MustMarshal(k)) {
 		t.Error("intact slots have changed")
 	}
@@ -226,7 +227,7 @@ func TestKeySlots_RewriteOnlyCorruptSlots(t *testing.T) {
 
 func TestKeySlots_KeepOldCodesUntilConfirmation(t *testing.T) {
 	k, _ := testSlots(t)
-	old, merged, next := withChecksum(testCodeText), newCode(), newCode()
+	old, merged, next := testCode, papercode.DiskRecovery.New(), papercode.DiskRecovery.New()
 	k.setCodes(testDiskKey(), "ducks", policy{Code: merged, PendingCode: next, Confirmations: 5})
 	expectOpens(t, k, true, old, merged, next)
 	k.setCodes(testDiskKey(), "ducks", policy{Code: next, Confirmations: 6})
@@ -245,18 +246,18 @@ func TestKeySlots_ThrottlePasswordsButNotTheCode(t *testing.T) {
 		if _, ok := errors.AsType[*ThrottledError](err); !ok {
 			t.Errorf("got %v, want a ThrottledError", err)
 		}
-		_, err = k.open(t.Context(), fastHasher(), throttler, withChecksum(testCodeText))
+		_, err = k.open(t.Context(), fastHasher(), throttler, testCode)
 		must(t, err)
 	})
 }
 
 func FuzzTypedSecret(f *testing.F) {
-	f.Add(inGroups(withChecksum(testCodeText), codeGroupLen))
+	f.Add(papercode.InGroups(testCode, papercode.GroupLen))
 	f.Add(strings.Repeat("0f", 32))
 	f.Add("\xff－")
 	f.Fuzz(func(t *testing.T, typed string) {
-		_, isCode := parseCode(typed)
-		if _, isKey := parseKey(typed); isCode && isKey || confirmsCode(typed, "") {
+		_, isCode := papercode.DiskRecovery.Parse(typed)
+		if _, isKey := parseKey(typed); isCode && isKey || papercode.Confirms(typed, "") {
 			t.Errorf("%q is accepted wrongly", typed)
 		}
 	})
@@ -266,7 +267,7 @@ func FuzzStoredRecords(f *testing.F) {
 	k, _ := testSlots(f)
 	f.Add(wire.MustMarshal(k))
 	f.Add(wire.MustMarshal(peerFile{map[ident.BoxID]peer{boxID(1): {Escrow: escrow{TagHashes: [][32]byte{sha256.Sum256(nil)}}}}}))
-	f.Add(wire.MustMarshal(policy{Code: testCodeText, Confirmations: 1}))
+	f.Add(wire.MustMarshal(policy{Code: testCode[:26], Confirmations: 1}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		k := decode[keySlots](b)
 		k.identity()

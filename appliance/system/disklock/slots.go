@@ -14,6 +14,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/account/throttle"
+	"redhen/appliance/system/papercode"
 	"redhen/board/disk/fscrypt"
 	"redhen/provision/ident"
 	"redhen/provision/wire"
@@ -126,7 +127,7 @@ func (k *keySlots) setPasswords(ctx context.Context, h *account.Hasher, key fscr
 // open returns the disk key for a recovery code or a password. Only passwords are throttled, so
 // wrong guesses never delay someone who has the code.
 func (k keySlots) open(ctx context.Context, h *account.Hasher, t *throttle.Throttler, secret string) (fscrypt.Key, error) {
-	if code, ok := parseCode(secret); ok {
+	if code, ok := papercode.DiskRecovery.Parse(secret); ok {
 		for _, s := range append([]slot{k.PendingCode}, k.Codes...) {
 			if key, ok := s.open(codeWrappingKey(code)); ok {
 				return key, nil
