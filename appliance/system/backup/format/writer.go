@@ -1,0 +1,221 @@
+package format
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"iter"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
+
+	"redhen/raftnode/storage/chunk"
+)
+
+const (
+	// recordObjectSize is the average size of the objects of a state. A changed record costs the upload
+	// of its whole object.
+	recordObjectSize = 32 << 10
+	// parallelObjects is how many objects of a stream are in transit at once.
+	parallelObjects = 16
+)
+
+// Writer adds one snapshot to a store, and uploads only the objects that the store lacks.
+type Writer struct {
+	ctx      context.Context
+	store    Store
+	keys     Keys
+	objects  []objectKey
+	cuts     *keyedHash
+	buffers  sync.Pool
+	uploaded atomic.Int64
+
+	mu       sync.Mutex
+	names    *NameSet        // what the store had at the start; after Commit, what the snapshot needs
+	isNeeded [Buckets][]bool // for each entry of names
+	added    NameSet
+}
+
+// NewWriter lists the store's objects, and returns a Writer that works until ctx ends.
+func NewWriter(ctx context.Context, store Store, keys Keys) (*Writer, error) {
+	names, err := store.Names(ctx)
+	if err != nil {
+		return nil, err
+	}
+	// The oldest generation decides the cuts, so that a new one uploads no state again.
+	w := &Writer{ctx: ctx, store: store, keys: keys, objects: keys.objectKeys(), cuts: newKeyedHash(derive(keys[0].Secret, "cut")), names: names}
+	w.buffers.New = func() any { return new([]byte) }
+	for i := range Buckets {
+		w.isNeeded[i] = make([]bool, len(names.Bucket(i)))
+	}
+	return w, nil
+}
+
+// Uploaded returns the number of bytes that were sent to the store so far.
+func (w *Writer) Uploaded() int64 { return w.uploaded.Load() }
+
+// Reuse reports whether the store has the chunk, and if so adds it to the snapshot. It is safe for
+// concurrent use.
+func (w *Writer) Reuse(h chunk.Hash) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, key := range w.objects {
+		name := key.names.sum(h[:])
+		if at, found := w.names.find(name); found {
+			w.isNeeded[name.Bucket()][at] = true
+			return true
+		} else if w.added.Has(name) {
+			return true
+		}
+	}
+	return false
+}
+
+// PutChunk adds a chunk to the snapshot. It calls read only if the store lacks the chunk, trusts the
+// result to have the hash h, and does not retain it. It is safe for concurrent use.
+func (w *Writer) PutChunk(h chunk.Hash, read func() ([]byte, error)) error {
+	if w.Reuse(h) {
+		return nil
+	}
+	data, err := read()
+	if err != nil {
+		return err
+	}
+	name, buf := w.objects[0].names.sum(h[:]), w.buffers.Get().(*[]byte)
+	defer w.buffers.Put(buf)
+	*buf = w.objects[0].seal(*buf, data, name[:])
+	if err := w.store.Put(w.ctx, name, *buf); err != nil {
+		return err
+	}
+	w.uploaded.Add(int64(len(*buf)))
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.added.Add(name)
+	return nil
+}
+
+// PutRecords adds a state, whose records must be sorted by key. Its objects end after the records
+// that a keyed hash selects, so a change leaves all other objects as they are.
+func (w *Writer) PutRecords(records iter.Seq2[[]byte, []byte]) (Stream, error) {
+	return w.putStream(func(yield func([]byte) bool) {
+		var piece []byte
+		for key, value := range records {
+			start := len(piece)
+			piece = append(binary.AppendUvarint(piece, uint64(len(key))), key...)
+			piece = append(binary.AppendUvarint(piece, uint64(len(value))), value...)
+			if sum := w.cuts.sum(key); int(binary.BigEndian.Uint16(sum[:]))%recordObjectSize < len(piece)-start || len(piece) >= chunk.MaxSize {
+				if !yield(piece) {
+					return
+				}
+				piece = piece[:0]
+			}
+		}
+		yield(piece)
+	})
+}
+
+func (w *Writer) putStream(pieces iter.Seq[[]byte]) (s Stream, _ error) {
+	hashes, err := w.putPieces(pieces)
+	if err != nil {
+		return nil, err
+	}
+	var list []byte
+	for _, h := range hashes {
+		list = append(list, h[:]...)
+	}
+	return w.putPieces(slices.Values([][]byte{list}))
+}
+
+// putPieces adds each piece as a chunk, or as several if it is too large, and returns their hashes.
+func (w *Writer) putPieces(pieces iter.Seq[[]byte]) (hashes []chunk.Hash, _ error) {
+	uploads, ctx := errgroup.WithContext(w.ctx)
+	uploads.SetLimit(parallelObjects)
+	for piece := range pieces {
+		if ctx.Err() != nil {
+			return nil, errors.Join(uploads.Wait(), w.ctx.Err())
+		}
+		for data := range slices.Chunk(piece, chunk.MaxSize) {
+			h := chunk.Sum(data)
+			if hashes = append(hashes, h); !w.Reuse(h) {
+				data := slices.Clone(data)
+				uploads.Go(func() error { return w.PutChunk(h, func() ([]byte, error) { return data, nil }) })
+			}
+		}
+	}
+	return hashes, uploads.Wait()
+}
+
+// Commit stores the index and the header, and returns the snapshot as [List] will. All other calls
+// must have returned, and only Verify and Uploaded may follow, even if Commit fails.
+func (w *Writer) Commit(s Snapshot, index Index) (Snapshot, error) {
+	text, err := json.Marshal(index)
+	if err == nil {
+		s.Index, err = w.putStream(slices.Values([][]byte{text}))
+	}
+	if err != nil {
+		return s, err
+	}
+	s.Keys = w.keys
+	header, err := sealHeader(s)
+	if err != nil {
+		return s, err
+	}
+	for i := range Buckets {
+		live := w.added.Bucket(i)
+		for at, name := range w.names.Bucket(i) {
+			if w.isNeeded[i][at] {
+				live = append(live, name)
+			}
+		}
+		w.names.SetBucket(i, slices.Clone(live))
+		w.added.SetBucket(i, nil)
+	}
+	w.uploaded.Add(int64(len(header)))
+	return s, w.store.Commit(w.ctx, header, w.names)
+}
+
+// Verify downloads and decrypts up to n random objects of the committed snapshot. It returns how
+// many it has checked, and how many of those were missing or damaged.
+func (w *Writer) Verify(n int) (checked, bad int, _ error) {
+	var failures atomic.Int64
+	downloads, ctx := errgroup.WithContext(w.ctx)
+	downloads.SetLimit(4)
+	left := w.names.Len()
+	for name := range w.names.All() {
+		// This selects each name with the same probability.
+		if rand.IntN(left) < n-checked && ctx.Err() == nil {
+			checked++
+			downloads.Go(func() error {
+				ok, err := w.isIntact(ctx, name)
+				if !ok {
+					failures.Add(1)
+				}
+				return err
+			})
+		}
+		left--
+	}
+	if err := errors.Join(downloads.Wait(), w.ctx.Err()); err != nil {
+		return 0, 0, err
+	}
+	return checked, int(failures.Load()), nil
+}
+
+func (w *Writer) isIntact(ctx context.Context, name Name) (bool, error) {
+	sealed, err := w.store.Get(ctx, name)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrDamaged) {
+		return false, nil
+	}
+	buf := w.buffers.Get().(*[]byte)
+	defer w.buffers.Put(buf)
+	return err == nil && slices.ContainsFunc(w.objects, func(key objectKey) bool {
+		*buf = append((*buf)[:0], sealed...)
+		_, ok := key.open(*buf, name[:])
+		return ok
+	}), err
+}
