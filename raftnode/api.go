@@ -16,6 +16,7 @@ import (
 	"redhen/raftnode/maintenance/scrub"
 	"redhen/raftnode/network/watermark"
 	"redhen/raftnode/replica/recovery"
+	"redhen/raftnode/storage/chunk"
 	"redhen/raftnode/storage/kv"
 )
 
@@ -275,6 +276,22 @@ func (n *Node) StateHash(shard ident.ShardID) (index uint64, hash [32]byte, err 
 		return nil
 	})
 	return index, hash, err
+}
+
+// Backups.
+
+// ViewStateCopy calls fn with a private copy of a shard's state, which is fetched from another box if
+// necessary. fn may take hours. The copy includes this box's uncommitted writes, and a
+// [confstate.CopyPosition]. Without a copy, the error is [ErrNoState], or [ErrPartitioned] if no box
+// that is online can supply the state.
+func (n *Node) ViewStateCopy(ctx context.Context, shard ident.ShardID, fn func(kv.Reader) error) error {
+	return n.spaces.viewStateCopy(ctx, n.stateTransfer, shard, fn)
+}
+
+// ReadChunk returns a chunk of a space, which the caller owns. A chunk from another box is not stored.
+// The error is [chunk.ErrMissing] if no box that is online has it. Other errors may be temporary.
+func (n *Node) ReadChunk(ctx context.Context, space ident.ShardID, h chunk.Hash) ([]byte, error) {
+	return n.Space(space).readChunk(ctx, h)
 }
 
 // Recovery after a loss.

@@ -54,6 +54,7 @@ func FileKinds() []FileKind {
 		{Name: "key aside", PathPattern: KeyFile + quarantined, Description: "a key file that did not hold the box's key"},
 		{Name: "plate", PathPattern: SignedBoxInfoFile, Description: "the box's names and friends, signed, for when the directory cannot be read", isNeededWhileLocked: true},
 		{Name: "former", PathPattern: PreResetDirPrefix + "*", Description: "a folder with all that the box had when it was stuck and began anew"},
+		{Name: "restore", PathPattern: RestoreDir + "/*", Description: "the circle that a blank box is restoring from a backup", IsTransient: true, isNeededWhileLocked: true},
 
 		{Name: "log", PathPattern: RaftLogDir + "/*" + SuffixLogSegment, Description: "a segment of the raft log of all replicas"},
 		{Name: "log aside", PathPattern: RaftLogDir + quarantined + "/*" + SuffixLogSegment, Description: "a segment of a log that was found damaged"},
@@ -170,6 +171,8 @@ func KindOf(file string) (k FileKind, known bool) {
 	}
 	if strings.HasPrefix(file, PreResetDirPrefix) {
 		file, _, _ = strings.Cut(file, "/")
+	} else if strings.HasPrefix(file, RestoreDir+"/") {
+		file = RestoreDir + "/*"
 	}
 	if original, ok := strings.CutSuffix(file, SuffixNew); ok {
 		if k, known = KindOf(original); known {

@@ -65,6 +65,7 @@ const (
 	UploadsDir        = "uploads"
 	ServicesDir       = "services"
 	ProgramsDir       = "programs"
+	RestoreDir        = "restore"
 	PreResetDirPrefix = "former-" // followed by a date
 )
 

@@ -33,6 +33,7 @@ func leftoverRecipes() map[string]leftoverRecipe {
 		"log aside":     {sourceKind: "log", pathTemplate: statedir.RaftLogDir + quarantineSuffix + "/{base}"},
 		"key aside":     {sourceKind: "key", pathTemplate: "{file}" + quarantineSuffix},
 		"former":        {sourceKind: "state", pathTemplate: statedir.PreResetDirPrefix + "1999-01-01/{file}"},
+		"restore":       {pathTemplate: path.Join(statedir.RestoreDir, "job"), content: "half a restore"},
 		"numberless":    {content: "this box does not know which numbers it has used\n"},
 		"state aside":   {sourceKind: "state", pathTemplate: "{file}" + quarantineSuffix},
 		"chunk aside":   {sourceKind: "chunk", pathTemplate: path.Join(statedir.ChunksDir, statedir.CorruptChunksDir, "{base}")},

@@ -100,6 +100,7 @@ func (t *txn) logRosterEvents(k roster.ChangeKind, old, next *roster.State) {
 	}
 	for _, b := range next.AllBoxes() {
 		switch was, _ := old.Box(b.ID); {
+		case b.IsRestoreKey(): // joins and retires outside the Raft log, so no other release applies that
 		case was.Status != b.Status || was.Name != b.Name:
 			t.logEvent(boxEvent(k, old, next, b))
 		case was.KeeperChangeRev != b.KeeperChangeRev && next.IsActive(b.ID):

@@ -21,7 +21,7 @@ type Snapshot struct {
 }
 
 // maxWriterTxBytes is how many bytes of records a stateFileWriter writes per transaction.
-const maxWriterTxBytes = 8 << 20
+const maxWriterTxBytes = 2 << 20
 
 // WriteSnapshot flushes the store and writes its state to a compact, synced file that [Open] and
 // [Store.Replace] accept. An existing file at path is replaced. [Store.Apply] and [Store.Flush] can
@@ -116,6 +116,21 @@ func writeStateFile(path string, r Reader, at raftPosition) (uint64, error) {
 		}
 	}
 	return w.checksumSum, w.finish(at)
+}
+
+// WriteFile writes a new, synced state file. fill supplies the records, mostly in ascending order, and
+// returns the position of the last applied entry. The arguments of put must not change afterwards.
+func WriteFile(path string, fill func(put func(key, value []byte) error) (index, term uint64, err error)) error {
+	w, err := newStateFileWriter(path)
+	if err != nil {
+		return err
+	}
+	defer w.close()
+	index, term, err := fill(w.put)
+	if err != nil {
+		return err
+	}
+	return w.finish(raftPosition{index, term})
 }
 
 // stateFileWriter writes a new state file. It is most efficient if keys arrive in ascending order.

@@ -1,0 +1,109 @@
+package raftnode
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/provision/statedir"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/confstate"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/kv"
+)
+
+// ErrNoState means that a space has no state on any box, because it is new or lost.
+var ErrNoState = errors.New("the space has no state")
+
+// copyBarrierTimeout is how long a copy of a state waits for the latest writes of other houses.
+const copyBarrierTimeout = 5 * time.Second
+
+// viewStateCopy implements [Node.ViewStateCopy].
+func (sr *spaceRegistry) viewStateCopy(ctx context.Context, transfer *stateTransfer, shard ident.ShardID, fn func(kv.Reader) error) error {
+	core := transfer.core
+	path := core.replicaDir.ShardPath(shard, statedir.SuffixDB+statedir.SuffixSnapshot+rand.Text()) // a startup removes such files
+	defer os.Remove(path)
+	rep := core.replicas.get(shard)
+	var pending []catalog.Write
+	if shard != ident.CircleShard {
+		rep, pending = sr.Space(shard).localReplica(), sr.Space(shard).outbox.VisibleWrites()
+	}
+	var err error
+	if rep != nil && rep.failure() == nil && rep.salvagedState == nil {
+		pending, err = sr.copyLocalState(ctx, rep, path)
+	} else {
+		err = transfer.fetchNewestState(ctx, shard, path)
+	}
+	if err != nil {
+		return fmt.Errorf("copy state of shard %s: %w", shard, err)
+	}
+	state, err := kv.OpenLazy(path)
+	if err != nil {
+		return err
+	}
+	defer state.Close()
+	return state.ViewWithPosition(func(r kv.Reader, index, term uint64) error {
+		layer := kv.NewLayer(r)
+		if _, err := applyToLayer(layer, index, pending); err != nil {
+			return err
+		}
+		confstate.CopyPosition{Index: index, Term: term, PendingWrites: uint64(len(pending))}.Write(layer)
+		return fn(layer)
+	})
+}
+
+// copyLocalState writes the state of a local replica to path, and returns the writes that local
+// readers see on top of it.
+func (sr *spaceRegistry) copyLocalState(ctx context.Context, rep *replica, path string) (pending []catalog.Write, err error) {
+	if !rep.isPartitioned() {
+		ctx, cancel := context.WithTimeout(ctx, copyBarrierTimeout)
+		defer cancel()
+		_ = sr.loop.readBarrier(ctx, rep.Shard) // a state that lags is better than none
+	}
+	if rep.Shard != ident.CircleShard {
+		pending = sr.Space(rep.Shard).pendingLayersOf(rep).writes()
+	}
+	_, err = rep.StateStore.WriteSnapshot(path)
+	return pending, err
+}
+
+// fetchNewestState downloads the current state of a shard from the nearest box that offers it.
+func (t *stateTransfer) fetchNewestState(ctx context.Context, shard ident.ShardID, path string) error {
+	holders := t.core.circleReader.otherReplicaHolders(shard)
+	if rep := t.core.replicas.get(shard); len(holders) == 0 && rep != nil && rep.failure() != nil {
+		return fmt.Errorf("%w: %w", ErrPartitioned, rep.failure())
+	} else if len(holders) == 0 {
+		return ErrNoState
+	}
+	for _, box := range t.core.peerTracker.SortByRTT(holders) {
+		if !t.core.peerTracker.IsOnline(box) {
+			continue
+		}
+		end, _ := t.requestLogEnd(ctx, box, shard)
+		for _, minIndex := range []uint64{end.LogEnd.Index, 0} { // the end of the log may not be committed
+			_, err := t.fetchToFile(ctx, box, stateRequest{Shard: shard, MinIndex: minIndex}, path)
+			if err == nil || ctx.Err() != nil {
+				return err
+			}
+			t.core.log.Info("cannot fetch state for a backup", "shard", shard, "box", box.Short(), "err", err)
+		}
+	}
+	return ErrPartitioned
+}
+
+// readChunk implements [Node.ReadChunk].
+func (s *Space) readChunk(ctx context.Context, h chunk.Hash) ([]byte, error) {
+	b, err := s.core.cfg.ChunkStore.Get(h)
+	if !errors.Is(err, chunk.ErrMissing) && !errors.Is(err, chunk.ErrDamaged) {
+		return b, err
+	}
+	online := s.onlineReplicaBoxes()
+	if len(online) == 0 {
+		return nil, chunk.ErrMissing
+	}
+	return s.core.chunkSync.TryGet(ctx, online, h)
+}

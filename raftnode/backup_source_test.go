@@ -1,0 +1,72 @@
+package raftnode_test
+
+import (
+	"bytes"
+	"errors"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/confstate"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/kv"
+)
+
+// checkStateCopy checks that the copy of the space at a box has exactly the given one-chunk files.
+func (f spaceFixture) checkStateCopy(box string, want ...[]byte) {
+	f.Helper()
+	node, count := f.circle.Box(box).Node, 0
+	f.must(node.ViewStateCopy(f.ctx, f.space, func(r kv.Reader) error {
+		for c := range (catalog.View{Reader: r}).RetainedContents() {
+			got, err := node.ReadChunk(f.ctx, f.space, c.Chunks[0])
+			if count++; err != nil || !slices.ContainsFunc(want, func(b []byte) bool { return bytes.Equal(b, got) }) {
+				f.Errorf("%s reads an unexpected chunk: %v", box, err)
+			}
+		}
+		at, err := confstate.TakeCopyPosition(kv.NewLayer(r))
+		if at.Index == 0 || at.Term == 0 || count != len(want) {
+			f.Errorf("the copy at %s has position %+v and %d files; want %d files", box, at, count, len(want))
+		}
+		return err
+	}))
+}
+
+func TestViewStateCopy_IsCurrentWithAndWithoutReplicaOrMajority(t *testing.T) {
+	withSpaceFixture(t, "a b c", 2, func(f spaceFixture) {
+		a, b, c := f.circle.Box("a"), f.circle.Box("b"), f.circle.Box("c")
+		if _, _, err := c.Node.StateHash(f.space); err == nil {
+			b, c = c, b
+		}
+		first, second, alone := randomBytes(1, 20_000), randomBytes(2, 20_000), randomBytes(3, 20_000)
+		mustPut(t, f.ctx, a, f.space, "first", first)
+		f.checkStateCopy(c.Name, first)
+		mustPut(t, f.ctx, a, f.space, "second", second)
+		f.checkStateCopy(c.Name, first, second) // not from the snapshot that the holder has cached
+		f.checkStateCopy(b.Name, first, second)
+		if hasChunkOnDisk(c, chunk.Sum(first)) {
+			t.Error("a box without a replica stored a chunk")
+		}
+
+		b.Stop()
+		time.Sleep(10 * time.Second)
+		mustPut(t, f.ctx, a, f.space, "alone", alone)
+		f.checkStateCopy(a.Name, first, second, alone)
+		if left, _ := filepath.Glob(filepath.Join(a.Dir(), "shards", f.space.String()+".db.snapshot-*")); len(left) > 0 {
+			t.Errorf("copies are left: %q", left)
+		}
+
+		a.Stop()
+		time.Sleep(10 * time.Second)
+		ignore := func(kv.Reader) error { return nil }
+		_, chunkErr := c.Node.ReadChunk(f.ctx, f.space, chunk.Sum(first))
+		offline, unknown := c.Node.ViewStateCopy(f.ctx, f.space, ignore), c.Node.ViewStateCopy(f.ctx, 77, ignore)
+		if !errors.Is(chunkErr, chunk.ErrMissing) || !errors.Is(offline, raftnode.ErrPartitioned) || !errors.Is(unknown, raftnode.ErrNoState) {
+			t.Errorf("chunk: %v; space of offline boxes: %v; unknown space: %v", chunkErr, offline, unknown)
+		}
+		f.must(c.Node.ViewStateCopy(f.ctx, ident.CircleShard, ignore))
+	})
+}
