@@ -1,0 +1,146 @@
+package store
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"strconv"
+	"syscall"
+
+	"redhen/appliance/system/backup/format"
+	"redhen/raftnode/storage/vfs"
+)
+
+const (
+	objectsDir   = "objects"
+	snapshotsDir = "snapshots"
+)
+
+// Reader reads a backup directory, and writes nothing. It implements [format.Source].
+type Reader struct {
+	fs  vfs.FS
+	dir string
+}
+
+// OpenReadOnly opens a backup directory, which a [Dir] may have open too. The error wraps
+// [format.ErrNoBackup] if dir is not a backup directory.
+func OpenReadOnly(dir string) (*Reader, error) {
+	r := &Reader{vfs.OS{}, dir}
+	_, err := r.headerNumbers()
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+		return nil, fmt.Errorf("open %s: %w", dir, format.ErrNoBackup)
+	}
+	return r, err
+}
+
+// Find returns root if it is a backup directory, and otherwise the backup directories up to three
+// levels below it.
+func Find(root string) (dirs []string) {
+	for _, pattern := range []string{".", "*", "*/*", "*/*/*"} {
+		matches, _ := fs.Glob(os.DirFS(root), path.Join(pattern, snapshotsDir)) // the pattern is valid
+		for _, m := range matches {
+			dir := path.Join(root, path.Dir(m))
+			if info, err := os.Stat(path.Join(dir, objectsDir)); err == nil && info.IsDir() {
+				dirs = append(dirs, dir)
+			}
+		}
+		if pattern == "." && dirs != nil {
+			break
+		}
+	}
+	return dirs
+}
+
+// Get implements [format.Source].
+func (r *Reader) Get(ctx context.Context, name format.Name) ([]byte, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	return r.readFile(r.objectPath(name), format.MaxObjectSize)
+}
+
+// Headers implements [format.Source].
+func (r *Reader) Headers(ctx context.Context) (headers [][]byte, _ error) {
+	numbers, err := r.headerNumbers()
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range numbers {
+		header, err := r.readFile(r.headerPath(n), format.MaxHeaderSize)
+		if err == nil || isDamaged(err) {
+			headers = append(headers, header)
+		} else if !errors.Is(err, fs.ErrNotExist) { // it may have been pruned meanwhile
+			return nil, err
+		}
+	}
+	return headers, ctx.Err()
+}
+
+// headerNumbers returns the numbers of the header files in ascending order.
+func (r *Reader) headerNumbers() (numbers []int, _ error) {
+	files, err := r.fs.ReadDir(path.Join(r.dir, snapshotsDir))
+	for _, file := range files {
+		if n, err := strconv.ParseUint(file, 10, 31); err == nil && len(file) == 8 {
+			numbers = append(numbers, int(n))
+		}
+	}
+	return numbers, err
+}
+
+func (r *Reader) headerPath(number int) string {
+	return path.Join(r.dir, snapshotsDir, fmt.Sprintf("%08d", number))
+}
+
+func (r *Reader) prefixDir(prefix byte) string {
+	return path.Join(r.dir, objectsDir, fmt.Sprintf("%02x", prefix))
+}
+
+func (r *Reader) objectPath(name format.Name) string {
+	s := name.String()
+	return path.Join(r.dir, objectsDir, s[:2], s)
+}
+
+// readFile returns at most limit bytes from a file that ends with their checksum.
+func (r *Reader) readFile(file string, limit int64) ([]byte, error) {
+	f, err := r.fs.OpenFile(file, os.O_RDONLY)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	size, err := f.Size()
+	if err != nil {
+		return nil, err
+	}
+	b := make([]byte, min(size, limit+crc32.Size))
+	if _, err := f.ReadAt(b, 0); err != nil && err != io.EOF {
+		return nil, err
+	}
+	data, ok := cutChecksum(path.Base(file), b)
+	if !ok || size > int64(len(b)) {
+		return nil, fmt.Errorf("read %s: %w", file, format.ErrDamaged)
+	}
+	return data, nil
+}
+
+// isDamaged reports whether a read failed because of the checksum or an unreadable sector.
+func isDamaged(err error) bool {
+	return errors.Is(err, format.ErrDamaged) || errors.Is(err, syscall.EIO)
+}
+
+// checksum returns the CRC-32C of name and data. The name is included to detect swapped files.
+func checksum(name string, data []byte) []byte {
+	table := crc32.MakeTable(crc32.Castagnoli)
+	return binary.BigEndian.AppendUint32(nil, crc32.Update(crc32.Checksum([]byte(name), table), table, data))
+}
+
+// cutChecksum returns b without its checksum, and reports whether the checksum is correct.
+func cutChecksum(name string, b []byte) ([]byte, bool) {
+	n := max(0, len(b)-crc32.Size)
+	return b[:n:n], string(b[n:]) == string(checksum(name, b[:n]))
+}

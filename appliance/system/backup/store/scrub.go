@@ -1,0 +1,105 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"io/fs"
+	"slices"
+
+	"redhen/appliance/system/backup/format"
+)
+
+// scrubInterval is the time after which the next prefix is due, so that a round takes 30 days.
+const scrubInterval = 30 * day / 256
+
+// Maintain prunes, and then scrubs the share of the objects that is due. Call it after each commit.
+// Senders can continue while it scrubs. If ctx ends, the next call resumes.
+func (d *Dir) Maintain(ctx context.Context) error {
+	return cmp.Or(d.Prune(ctx), d.scrub(ctx, 0))
+}
+
+// Scrub reads all files and drops the damaged ones, which [Usage.Dropped] counts.
+func (d *Dir) Scrub(ctx context.Context) error { return d.scrub(ctx, 256) }
+
+// scrub checks the headers and the prefixes that are due, but at least the given number.
+func (d *Dir) scrub(ctx context.Context, atLeast int) error {
+	err := d.exclusively(ctx, false, func() error { return d.scrubHeaders(ctx) })
+	d.mu.Lock()
+	first, due := int(d.status.NextScrub), max(d.status.ScrubsDue, atLeast)
+	d.mu.Unlock()
+	done := 0
+	for err == nil && done < due {
+		if err = d.scrubPrefix(ctx, byte(first+done)); err == nil {
+			done++
+		}
+	}
+	if done == 0 {
+		return err
+	}
+	return cmp.Or(err, d.updateStatus(func(s *status) {
+		s.NextScrub, s.ScrubsDue = byte(first+done), max(s.ScrubsDue-done, 0)
+		if first+done >= 256 {
+			s.LastScrub = d.cfg.Now()
+		}
+	}))
+}
+
+func (d *Dir) scrubHeaders(ctx context.Context) error {
+	hasDropped := false
+	for _, s := range d.index.Snapshots {
+		isDropped, err := d.dropFileIfDamaged(d.headerPath(s.Number), format.MaxHeaderSize)
+		if err != nil {
+			return err
+		}
+		hasDropped = hasDropped || isDropped
+	}
+	if hasDropped {
+		return d.scan(ctx, false)
+	}
+	return nil
+}
+
+func (d *Dir) scrubPrefix(ctx context.Context, prefix byte) error {
+	var objects []object
+	err := d.exclusively(ctx, false, func() error {
+		objects = slices.Clone(d.index.objects[prefix])
+		return nil
+	})
+	for i := 0; i < len(objects) && err == nil; i++ {
+		if _, err = d.Reader.Get(ctx, objects[i].name); isDamaged(err) {
+			err = d.dropIfDamaged(ctx, objects[i].name)
+		}
+		err = ignore(err, fs.ErrNotExist) // it may have been pruned meanwhile
+	}
+	return err
+}
+
+// dropIfDamaged reads an object again while nobody writes it, and removes it if it is damaged.
+func (d *Dir) dropIfDamaged(ctx context.Context, name format.Name) error {
+	return d.exclusively(ctx, false, func() error {
+		isDropped, err := d.dropFileIfDamaged(d.objectPath(name), format.MaxObjectSize)
+		if !isDropped {
+			return err
+		}
+		d.index.forget(name[0], func(o object) bool { return o.name == name })
+		d.recount()
+		return d.fs.SyncDir(d.prefixDir(name[0]))
+	})
+}
+
+func (d *Dir) dropFileIfDamaged(file string, limit int64) (isDropped bool, _ error) {
+	if _, err := d.readFile(file, limit); !isDamaged(err) {
+		return false, ignore(err, fs.ErrNotExist)
+	}
+	if err := d.remove(file); err != nil {
+		return false, err
+	}
+	d.countDropped()
+	return true, nil
+}
+
+func (d *Dir) countDropped() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.status.Dropped++
+}
