@@ -16,6 +16,7 @@ import (
 	"redhen/appliance/frontend/screen"
 	"redhen/appliance/health/alert"
 	"redhen/appliance/health/systemlog"
+	"redhen/appliance/system/backup/usb"
 	"redhen/appliance/system/clocksync"
 	"redhen/appliance/system/power"
 	"redhen/appliance/system/update"
@@ -97,6 +98,7 @@ type Config struct {
 	FallbackIssuer    string                                              // the OpenID Connect issuer while the circle has no public name; "" means none
 	RouterAddr        func(context.Context) (net.HardwareAddr, error)     // the hardware address of the default gateway; nil asks the kernel
 	HostingMachine    *hosting.Machine                                    // runs hosted programs; nil means this machine
+	USBHardware       usb.Hardware                                        // the disks for backups; nil means those of a box that runs from an SD card
 	OnRunning         func(*Appliance)                                    // Serve calls it with each box that it runs, and with nil when that box has stopped
 
 	migrationErr error // set by Serve if the last step of the migration to encrypted storage failed

@@ -38,6 +38,7 @@ import (
 	"redhen/appliance/frontend/web/passkey"
 	"redhen/appliance/health/alert"
 	"redhen/appliance/i18n"
+	"redhen/appliance/system/backup/usb"
 	"redhen/appliance/system/firstboot"
 	"redhen/board/panel"
 	"redhen/images/layout"
@@ -73,6 +74,7 @@ type frontends struct {
 	serviceEmails    *email.Addresses
 	dailyMail        *dailymail.Mailer
 	dataDisks        *dataDiskManager    // nil unless the box runs from an SD card
+	usbDisks         *usb.Disks          // for backups; nil unless the box runs from an SD card
 	frontendServices sharedServices      // used by both the web UI and the Nextcloud frontend
 	nextcloudHandler *nextcloud.Frontend // only served if HTTP is enabled
 	s3Handler        *s3.Handler
@@ -98,6 +100,7 @@ func (a *Appliance) openFrontends() (err error) {
 	if _, ok := a.cfg.UpdateConfig.SDCardInstallTarget(); ok {
 		a.dataDisks = a.newDataDiskManager()
 	}
+	a.usbDisks = a.newUSBDisks()
 	a.hasDisplay = a.cfg.ScreenAndLight.Screen != nil && panel.IsDisplayConnected(a.cfg.MachineFS)
 	if a.socketListener, err = a.cfg.ListenAPISocket(a.cfg.StateDir); err != nil {
 		return fmt.Errorf("open %s: %w", api.SocketName, err)

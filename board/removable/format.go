@@ -21,6 +21,19 @@ const (
 	Encrypted         FileSystemType = "locked" // encrypted with BitLocker or LUKS
 )
 
+// IsWritable reports whether a box can write to a file system of this type, if it can read it.
+func (f FileSystemType) IsWritable() bool { return f == FAT || f == ExFAT || f == Ext4 }
+
+// MountMode says what mounting may change on a volume.
+type MountMode int
+
+// The modes of [Volume.Mount].
+const (
+	Untouched MountMode = iota // nothing, so the last changes before an unplugging may be invisible
+	ReadOnly                   // the kernel completes the changes that are in the journal
+	Writable
+)
+
 // mountArgs returns the kernel's name for the file system type, and the mount options that prevent
 // writes and give file names in UTF-8.
 func (f FileSystemType) mountArgs() (kernelType, options string) {

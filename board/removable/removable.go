@@ -1,5 +1,5 @@
-// Package removable reads the disks, USB sticks and SD cards that users plug into a box. It never
-// writes to them.
+// Package removable reads the disks, USB sticks and SD cards that users plug into a box. Only
+// [Volume.Mount] can change them.
 package removable
 
 import (
@@ -29,8 +29,7 @@ type Volume struct {
 	FileSystem FileSystemType
 	// IsFileSystemSupported reports whether this box can read the file system type.
 	IsFileSystemSupported bool
-
-	deviceName string // such as "sda1"
+	DeviceName            string // such as "sda1"; empty if no file system was recognised
 }
 
 // Disks lists and opens the removable disks of a machine. All exported fields are required. It is
@@ -61,11 +60,16 @@ func (d *Disks) listLocked() (all []Volume) {
 		d.staleMountCleared = true
 	}
 	for _, plugged := range disk.List(d.RootFS) {
-		if slices.Contains([]disk.Kind{disk.USBStick, disk.USBDisk, disk.SDCard}, plugged.Kind) && (containsDevice(plugged, d.openDeviceName) || !d.IsDiskInUse(plugged)) {
-			all = append(all, d.volumesOf(plugged)...)
+		if IsRemovable(plugged) && (containsDevice(plugged, d.openDeviceName) || !d.IsDiskInUse(plugged)) {
+			all = append(all, d.VolumesOf(plugged)...)
 		}
 	}
 	return all
+}
+
+// IsRemovable reports whether users can plug in a disk of this kind.
+func IsRemovable(d disk.Disk) bool {
+	return d.Kind == disk.USBStick || d.Kind == disk.USBDisk || d.Kind == disk.SDCard
 }
 
 // containsDevice reports whether device is the disk itself or one of its partitions.
@@ -73,7 +77,8 @@ func containsDevice(d disk.Disk, device string) bool {
 	return d.Name == device || slices.ContainsFunc(d.Partitions, func(p disk.Partition) bool { return p.Name == device })
 }
 
-func (d *Disks) volumesOf(plugged disk.Disk) (all []Volume) {
+// VolumesOf reads the volumes of one disk. It needs only RootFS and DeviceDir.
+func (d *Disks) VolumesOf(plugged disk.Disk) (all []Volume) {
 	parts := plugged.Partitions
 	if len(parts) == 0 {
 		parts = []disk.Partition{{Name: plugged.Name, Size: plugged.Size}}
@@ -85,7 +90,7 @@ func (d *Disks) volumesOf(plugged disk.Disk) (all []Volume) {
 		}
 		all = append(all, Volume{
 			ID: fmt.Sprintf("%x-%x-%x", h.serial, p.StartOffset, p.Size), Name: cmp.Or(h.label, plugged.Model, "USB"),
-			Size: p.Size, FileSystem: h.fsType, IsFileSystemSupported: d.supportsFileSystem(h.fsType), deviceName: p.Name,
+			Size: p.Size, FileSystem: h.fsType, IsFileSystemSupported: d.supportsFileSystem(h.fsType), DeviceName: p.Name,
 		})
 	}
 	if all == nil {
@@ -141,14 +146,14 @@ func (d *Disks) Open(id string) (*OpenVolume, error) {
 	}
 	files, err := d.openFS(all[at])
 	if err != nil {
-		return nil, fmt.Errorf("open %s: %v", all[at].deviceName, err) // not %w, because callers take a wrapped fs.ErrNotExist to mean that the disk is unplugged
+		return nil, fmt.Errorf("open %s: %v", all[at].DeviceName, err) // not %w, because callers take a wrapped fs.ErrNotExist to mean that the disk is unplugged
 	}
-	d.openDeviceName = all[at].deviceName
+	d.openDeviceName = all[at].DeviceName
 	return &OpenVolume{files, d, d.openDeviceName}, nil
 }
 
 func (d *Disks) openFS(v Volume) (VolumeFS, error) {
-	device := filepath.Join(d.DeviceDir, v.deviceName)
+	device := filepath.Join(d.DeviceDir, v.DeviceName)
 	switch {
 	case !v.IsFileSystemSupported:
 		return nil, errors.ErrUnsupported

@@ -43,7 +43,7 @@ func newBlankDisk(t *testing.T, part int) (fakeDisk, *os.File) {
 func newDataDisk(t *testing.T) fakeDisk {
 	t.Helper()
 	m, f := newBlankDisk(t, 1)
-	_, err := writePartitionTable(f, 512)
+	_, err := writePartitionTable(f, 512, layout.DataPartitionLabel)
 	must(t, err)
 	return m
 }

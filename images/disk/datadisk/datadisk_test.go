@@ -157,7 +157,7 @@ func TestFindPartition_MatchesPartitionGUID(t *testing.T) {
 		if err := f.Truncate(100 << 20); err != nil {
 			t.Fatal(err)
 		}
-		part, err := writePartitionTable(f, 512)
+		part, err := writePartitionTable(f, 512, layout.DataPartitionLabel)
 		if err != nil {
 			t.Fatal(err)
 		}

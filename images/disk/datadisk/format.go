@@ -29,11 +29,17 @@ func partitionSize(diskSize int64) int64 { return diskSize&^(partitionOffset-1) 
 // FormatDisk erases a disk, creates one partition with a file system on it, and returns the
 // partition's GUID. The kernel refuses to open a disk that is in use.
 func FormatDisk(device string, sectorSize int64) (partitionID string, err error) {
+	return FormatDiskAs(device, sectorSize, layout.DataPartitionLabel)
+}
+
+// FormatDiskAs is like [FormatDisk] with another partition label. No box takes the result for a data
+// disk.
+func FormatDiskAs(device string, sectorSize int64, label string) (partitionID string, err error) {
 	f, err := os.OpenFile(device, os.O_RDWR|syscall.O_EXCL, 0)
 	if err != nil {
 		return "", err
 	}
-	partitionID, err = writePartitionTable(f, sectorSize)
+	partitionID, err = writePartitionTable(f, sectorSize, label)
 	if err == nil {
 		err = rereadPartitionTable(f)
 	}
@@ -61,7 +67,7 @@ func FormatDisk(device string, sectorSize int64) (partitionID string, err error)
 
 // writePartitionTable writes a partition table with one partition that spans the whole disk, and
 // returns the partition's GUID.
-func writePartitionTable(f *os.File, sectorSize int64) (partitionID string, err error) {
+func writePartitionTable(f *os.File, sectorSize int64, label string) (partitionID string, err error) {
 	size, err := f.Seek(0, 2)
 	if err != nil {
 		return "", err
@@ -73,7 +79,7 @@ func writePartitionTable(f *os.File, sectorSize int64) (partitionID string, err 
 	}
 	partitionID = newGUID()
 	t := &gpt.Table{GUID: newGUID(), LogicalSectorSize: int(sectorSize), PhysicalSectorSize: int(sectorSize), ProtectiveMBR: true, Partitions: []*gpt.Partition{{
-		Index: 1, Type: gpt.LinuxFilesystem, Name: layout.DataPartitionLabel, GUID: partitionID,
+		Index: 1, Type: gpt.LinuxFilesystem, Name: label, GUID: partitionID,
 		Start: uint64(partitionOffset / sectorSize), Size: uint64(partitionSize(size)),
 	}}}
 	if err := t.Write(f, size); err != nil {

@@ -13,7 +13,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/http"
 	"os"
 	"path"
 	"sync"
@@ -27,8 +26,8 @@ import (
 
 // The errors of this package, besides those of package format.
 var (
-	ErrBusy           error = &i18n.Error{Key: "backup-store.busy", StableCode: "backup-locked", Status: http.StatusConflict}
-	ErrTooManyCommits error = &i18n.Error{Key: "backup-store.too-many", StableCode: "backup-too-many", Status: http.StatusTooManyRequests}
+	ErrBusy           = i18n.Conflict("backup-locked", "backup-store.busy")
+	ErrTooManyCommits = i18n.Conflict("backup-too-many", "backup-store.too-many")
 )
 
 const (
