@@ -44,6 +44,7 @@ func (a *Appliance) openFeatures() {
 		a.bucketsFeature,
 		a.servicesFeature,
 		a.encryptionFeature,
+		a.backupFeature,
 		a.evictionFeature,
 	} {
 		f := open()

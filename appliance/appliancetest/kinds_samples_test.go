@@ -27,6 +27,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/oidc"
 	"redhen/appliance/media/photometa"
+	"redhen/appliance/system/backup"
 	"redhen/provision/ident"
 	"redhen/provision/testtier/testkit"
 	"redhen/raftnode"
@@ -443,6 +444,13 @@ func (o *sampleOwner) createCircleSetting(k *datakind.Kind, s *kindSample) bool 
 		o.putVaultValue("domain")
 	case datakind.MailServer:
 		o.putVaultValue("mail")
+	case datakind.Backups:
+		_, err := o.box.Backups().Add(ctx, backup.Target{Kind: backup.Disk, Name: s.trace, VolumeID: s.trace})
+		must(o.t, err)
+		s.state = func(b *appliancetest.Box) string {
+			code, _ := b.Backups().Code(o.id)
+			return stateIf(len(b.Backups().Targets()) > 0, string(code))
+		}
 	case datakind.RecoveryCode: // a stand-in beside the records of package disklock
 		o.propose(circlestate.Command{PutSealedValue: &circlestate.PutSealedValue{Name: "lock/" + s.trace + "/code", Value: []byte(s.trace)}})
 		s.state = o.sealedState("lock/" + s.trace)

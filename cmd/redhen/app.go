@@ -72,7 +72,7 @@ func (a *app) commandGroups() []commandGroup {
 	return []commandGroup{
 		{"start", "Getting started:", []*cobra.Command{a.runCommand(), a.createCommand(), a.inviteCommand(), a.joinCommand(), a.giftCommand(), a.statusCommand()}},
 		{"people", "People and houses:", []*cobra.Command{a.accountCommand(), a.keeperCommand(), a.housesCommand(), a.eventLogCommand(), a.renameCommand(), a.quotaCommand(), a.trafficCommand(), a.mergeCommand(), a.addressCommand(), a.domainCommand(), a.relayCommand()}},
-		{"files", "Files:", []*cobra.Command{a.importCommand(), a.exportCommand(), a.rewindCommand(), a.siteCommand(), a.bucketCommand(), a.serviceCommand(), a.waitCommand(), a.scrubCommand(), a.unsentWritesCommand(), a.dismissCommand()}},
+		{"files", "Files:", []*cobra.Command{a.importCommand(), a.exportCommand(), a.rewindCommand(), a.backupCommand(), a.siteCommand(), a.bucketCommand(), a.serviceCommand(), a.waitCommand(), a.scrubCommand(), a.unsentWritesCommand(), a.dismissCommand()}},
 		{"trouble", "Recovery:", []*cobra.Command{a.doctorCommand(), a.systemLogCommand(), a.declareLostCommand(), a.replaceCommand(), a.takeoverCommand(), a.splitCommand(), a.refoundCommand(), a.markRestoredCommand(), a.resetCommand(), a.drillCommand()}},
 		{"machine", "This machine, its disk and SD cards:", []*cobra.Command{a.installCommand(), a.uninstallCommand(), a.updateCommand(), a.selfTestCommand(), a.healthCheckCommand(), a.restartCommand(), a.shutdownCommand(), a.diskCommand(), a.lockCommand(), a.unlockCommand(), a.listSDCardsCommand(), a.settingsCommand(), a.flashCommand(), a.retireCommand()}},
 		{"try", "Trying redhen:", []*cobra.Command{a.demoCommand(), a.fireSimulationCommand(), a.licensesCommand()}},

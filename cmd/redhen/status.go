@@ -95,6 +95,12 @@ func printStatusReport(w io.Writer, r status.Report) {
 	}
 	printSection(w, "Houses:", houses...)
 	printSection(w, "Backups:", describeFileLocations(r)...)
+	if len(r.Backups) > 0 {
+		fmt.Fprintln(w, "Encrypted backups:")
+	}
+	for _, b := range r.Backups {
+		fmt.Fprintln(w, "  "+describeBackup(b))
+	}
 	if r.LastDrill != nil {
 		printSection(w, "Fire drill:", r.LastDrill.Description)
 	}

@@ -139,6 +139,9 @@ func (r *Coordinator) notTransferredLines(w *i18n.Translator, v circlestate.View
 	if with := slices.DeleteFunc(slices.Clone(users), func(a circlestate.Account) bool { return len(a.Passkeys) == 0 }); len(with) > 0 {
 		lines = append(lines, w.Translate("marry.left.passkeys", "people", w.JoinList(sortedFullNames(with))))
 	}
+	if r.cfg.HasBackups() {
+		lines = append(lines, w.Translate("marry.left.backups"))
+	}
 	if r.cfg.HasRentedRelay() {
 		lines = append(lines, w.Translate("marry.left.relay"))
 	}

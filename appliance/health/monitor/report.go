@@ -101,12 +101,15 @@ func (m *Monitor) isReportCacheCurrent(ctx context.Context, maxAge time.Duration
 }
 
 // circleFingerprint returns a string that changes whenever the circle's membership, the settings of
-// this box, or the set of users whose files other boxes refuse to store changes. Such a change
-// invalidates the cached report.
+// this box, the backups, or the set of users whose files other boxes refuse to store changes. Such
+// a change invalidates the cached report.
 func (m *Monitor) circleFingerprint() (sum string) {
 	_ = m.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // ignore the error: if the box is in no circle, collectFacts reports that
 		sum = fmt.Sprint(v.Roster().ChangeCount(), v.BoxSettings(m.cfg.Box), storageRefusalsFingerprint(v))
 		return nil
 	})
+	if m.cfg.Backups != nil {
+		sum += fmt.Sprint(m.cfg.Backups())
+	}
 	return sum
 }

@@ -74,7 +74,7 @@ func (c *ruleContext) alertFor(r faultRule, found finding) (a status.Alert, ok b
 		a.Policy = status.PolicyNeverSend
 		return a, c.report.SafetyVerdict != status.VerdictSafe
 	default:
-		a.GroupKey, a.Key = string(r.code), fmt.Sprint(r.code, " ", found.messageArgs["house"], " ", found.messageArgs["box"], " ", a.AffectedSpaces)
+		a.GroupKey, a.Key = string(r.code), fmt.Sprint(r.code, " ", found.messageArgs["house"], " ", found.messageArgs["box"], " ", a.AffectedSpaces, found.alertSubject)
 		a.ForAllUsers = c.report.IsFaultVisible(a.Fault, false)
 		return a, r.severity > status.SeverityInfo || r.code == status.CodeDiskErrors
 	}

@@ -76,6 +76,9 @@ type Facts struct {
 	PublicName *facts.PublicName
 	// RelaysNearLimit lists the relays at which the circle has used 80 % of today's traffic limit.
 	RelaysNearLimit []facts.RelayLimit
+	// Backups lists the places that receive encrypted backups. The report describes them anew.
+	Backups    []status.Backup
+	BackupCode status.BackupCodeState
 	// UnlockRequests lists the locked boxes that wait for a keeper's approval.
 	UnlockRequests []facts.UnlockRequest
 	// UnprotectedBoxes names the boxes that disk encryption cannot protect until a person acts.
@@ -143,6 +146,10 @@ func evaluateFacts(f Facts) *ruleContext {
 		if b.ID == f.LocalBoxID {
 			r.BoxName, r.House = b.Name, t.houseName(b.HouseID)
 		}
+	}
+	for _, b := range f.Backups {
+		b.Description = b.Describe(f.Translator, f.Now)
+		r.Backups = append(r.Backups, b)
 	}
 	if f.Circle.LastDrill != nil {
 		r.LastDrill = describeDrill(f.Translator, *f.Circle.LastDrill, f.Now)

@@ -26,6 +26,7 @@ type finding struct {
 	technicalDetails []string
 	affectedSpaces   []string
 	affectedLogins   []string
+	alertSubject     string // tells the alerts of one code apart, where no house, box or space does
 	messageVariant   string // selects the alternative wording "fault.CODE.PART.VARIANT" if that key exists
 }
 
@@ -83,7 +84,7 @@ func (r faultRule) toFault(tr *i18n.Translator, f finding) status.Fault {
 // faultRules returns the rules for all faults that redhen detects. Among rules of the same
 // severity, earlier ones take precedence.
 func faultRules() []faultRule {
-	return withDepartureRule(slices.Concat(criticalRules(), hardwareCriticalRules(), warningRules(), publicNameRules(), hardwareWarningRules(), infoRules(), hardwareInfoRules()))
+	return withDepartureRule(slices.Concat(criticalRules(), hardwareCriticalRules(), warningRules(), publicNameRules(), backupRules(), hardwareWarningRules(), infoRules(), hardwareInfoRules()))
 }
 
 func criticalRules() []faultRule {

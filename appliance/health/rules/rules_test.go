@@ -215,6 +215,7 @@ func faultScenarios() map[status.FaultCode]rules.Facts {
 	unchecked.BoxStatuses[1].Maintenance.Scrub.LastPass.FinishedAt = healthtest.Noon.Add(-50 * 24 * time.Hour).UnixMilli()
 	f[status.CodeScrubOverdue] = unchecked
 	maps.Copy(f, outdatedScenarios())
+	maps.Copy(f, backupScenarios())
 	drilled := healthtest.HealthyFacts(3)
 	drilled.Circle.LastDrill = eventlog.LastDrill([]circlestate.Event{{Type: "fire-drill", Time: healthtest.Noon.Add(-3 * time.Hour).UnixMilli(), Attrs: map[string]string{"house": "Mill Lane", "by": "Ben", "good": "no"}}})
 	f[status.CodeDrillFailed] = drilled

@@ -80,6 +80,8 @@ type Report struct {
 	// LastDrill is the result of the most recent fire drill (a simulated outage of one house), or
 	// nil if there was none.
 	LastDrill *DrillResult `json:"drill,omitempty"`
+	// Backups lists the places that receive encrypted backups. Only keepers see it.
+	Backups []Backup `json:"backups,omitempty"`
 
 	// Quotas holds how much space each user occupies and may occupy.
 	Quotas Quotas `json:"room,omitzero"`

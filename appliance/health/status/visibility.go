@@ -95,7 +95,7 @@ func (r Report) VisibleTo(tr *i18n.Translator, login string, keeper bool) Report
 		return s.Name != "" && !s.HasMember(login) && !s.HasMember(s.Name) // a personal space has its owner's name
 	})
 	if keeper {
-		v.RemovalPetitions = r.RemovalPetitions
+		v.RemovalPetitions, v.Backups = r.RemovalPetitions, r.Backups
 	}
 	isHidden := func(name string) bool { _, found := v.SpaceByName(name); return !found }
 	for i, f := range v.Faults {

@@ -1,0 +1,38 @@
+package appliance
+
+import (
+	"path/filepath"
+	"time"
+
+	"redhen/appliance/frontend/api/ops"
+	"redhen/appliance/system/backup"
+	"redhen/appliance/system/backup/rebuild"
+	"redhen/provision/statedir"
+	"redhen/raftnode/storage/kv"
+	"redhen/raftnode/storage/uptime"
+)
+
+func (a *Appliance) openBackups() {
+	a.backups = backup.New(backup.Config{
+		Box: a.boxIdentity.ID, Node: a.raftNode, Vault: a.gateway.Vault, StateDir: a.cfg.StateDir, Logger: a.log,
+		RestoreMaterial: func(circle kv.Reader) ([]byte, error) { return rebuild.Material(circle, a.boxIdentity.Key) },
+		RecycleChunk:    a.chunkStore.RecycleBuffer, IsVaultExposed: a.gateway.IsSecretRotationDue, Uptime: a.totalUptime,
+		Now: func() time.Time { return a.raftNode.AgreedTime().In(a.localTime().Location()) },
+	})
+}
+
+// totalUptime returns for how long the box had run in all when it last saved that time.
+func (a *Appliance) totalUptime() time.Duration {
+	return time.Duration(uptime.Open(filepath.Join(a.dataPath, statedir.UptimeFile), a.log).UptimeMillis()) * time.Millisecond
+}
+
+// Backups returns the component that sends the circle's encrypted backups.
+func (a *Appliance) Backups() *backup.Service { return a.backups }
+
+// backupFeature sends encrypted backups of the circle.
+func (a *Appliance) backupFeature() feature {
+	return feature{
+		operations: ops.Backups{Circle: a.circle, Service: a.backups}.Operations(),
+		services:   []service{{name: "backups", run: a.backups.RunSchedule}},
+	}
+}

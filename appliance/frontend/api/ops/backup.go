@@ -1,0 +1,163 @@
+package ops
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"redhen/appliance/circle"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+	"redhen/appliance/i18n/usererror"
+	"redhen/appliance/system/backup"
+	"redhen/appliance/system/backup/format"
+	"redhen/provision/ident"
+)
+
+// backupListTimeout limits how long a list waits for each partner or disk.
+const backupListTimeout = 30 * time.Second
+
+// Backups manages the circle's encrypted backups.
+type Backups struct {
+	Circle  *circle.Circle
+	Service *backup.Service
+}
+
+// Operations returns the operations of this family.
+func (s Backups) Operations() []Operation {
+	return []Operation{
+		bind(api.ListBackups, s.list),
+		bind(api.AddBackupDirectory, s.addDirectory),
+		bindStream(api.RunBackup, s.run),
+		bindAction(api.RemoveBackup, s.remove),
+		bindAction(api.PruneBackup, s.prune),
+		bind(api.GetBackupCode, s.code),
+	}
+}
+
+// keeper returns the keeper who has confirmed a request. With ofThisBox, no other keeper will do.
+func (s Backups) keeper(ctx context.Context, by api.Caller, in api.BackupRequest, ofThisBox bool) (ident.AccountID, error) {
+	keeper, err := Encryption{Circle: s.Circle}.authenticate(ctx, by, api.LockRequest{KeeperLogin: in.KeeperLogin, Password: in.Password})
+	if own, _ := s.Circle.Roster().Box(s.Circle.BoxID()); err == nil && ofThisBox && own.KeeperID != keeper {
+		err = ErrNotBoxKeeper
+	} else if err == nil && !isActiveKeeper(s.Circle, keeper) {
+		err = circle.ErrNotKeeper
+	}
+	return keeper, err
+}
+
+func (s Backups) addDirectory(ctx context.Context, by api.Caller, in api.BackupRequest) (api.BackupCode, error) {
+	keeper, err := s.keeper(ctx, by, in, true)
+	if err != nil {
+		return api.BackupCode{}, err
+	}
+	t, err := s.Service.Add(ctx, backup.Target{Kind: backup.Directory, Path: in.Dir})
+	if err != nil {
+		return api.BackupCode{}, err
+	}
+	code, err := s.Service.Code(keeper)
+	return api.BackupCode{Code: s.handOut(ctx, by, code), TargetID: t.ID, SharesDisk: s.Service.SharesDisk(t.Path)}, err
+}
+
+func (s Backups) code(ctx context.Context, by api.Caller, in api.BackupRequest) (api.BackupCode, error) {
+	var code format.Code
+	keeper, err := s.keeper(ctx, by, in, false)
+	if err == nil && in.ReplacesCode {
+		code, err = s.Service.ReplaceCode(ctx, keeper)
+	} else if err == nil {
+		code, err = s.Service.Code(keeper)
+	}
+	return api.BackupCode{Code: s.handOut(ctx, by, code)}, err
+}
+
+// handOut formats a code. A script cannot type the code back, so it counts as saved.
+func (s Backups) handOut(ctx context.Context, by api.Caller, code format.Code) string {
+	if by.Credential != api.BySession && code != "" {
+		_ = s.Service.ConfirmCode(ctx, string(code)) // otherwise the status keeps asking
+	}
+	return code.String()
+}
+
+func (s Backups) remove(ctx context.Context, by api.Caller, in api.BackupRequest) error {
+	keeper, err := s.keeper(ctx, by, in, false)
+	if err != nil {
+		return err
+	}
+	return s.Service.Remove(ctx, in.Target, keeper)
+}
+
+func (s Backups) prune(ctx context.Context, by api.Caller, in api.BackupRequest) error {
+	keeper, err := s.keeper(ctx, by, in, true)
+	if err != nil {
+		return err
+	}
+	return s.Service.Prune(ctx, in.Target, in.KeepsOnlyNewest, keeper)
+}
+
+func (s Backups) list(ctx context.Context, by api.Caller, _ api.None) (api.BackupList, error) {
+	out := api.BackupList{Targets: []api.BackupTarget{}}
+	for _, b := range s.Service.Report(by.Translator) {
+		t := api.BackupTarget{Backup: b, Snapshots: []api.BackupSnapshot{}}
+		ctx, cancel := context.WithTimeout(ctx, backupListTimeout)
+		snapshots, err := s.Service.Snapshots(ctx, b.ID)
+		cancel()
+		if e := usererror.From(err); e != nil {
+			t.ListError = e.Translate(by.Translator)
+		}
+		for _, s := range snapshots {
+			t.Snapshots = append(t.Snapshots, api.BackupSnapshot{Sequence: s.Sequence, Time: s.Time, Bytes: s.Bytes, IsPartitioned: s.IsPartitioned, UnreadableFiles: s.UnreadableFiles})
+		}
+		out.Targets = append(out.Targets, t)
+	}
+	return out, nil
+}
+
+// run tries every target, and fails with the first error. Among several, an unplugged disk is none.
+func (s Backups) run(_ context.Context, by api.Caller, in api.RunBackupRequest) (api.Job[api.BackupProgress], error) {
+	targets := s.Service.Targets()
+	if in.Target != "" {
+		t, err := s.Service.Find(in.Target)
+		if err != nil {
+			return nil, err
+		}
+		targets = []backup.Target{t}
+	} else if len(targets) == 0 {
+		return nil, backup.ErrNoTargets
+	}
+	return func(ctx context.Context, send func(api.BackupProgress)) (last api.BackupProgress, failure error) {
+		for _, t := range targets {
+			b, err := s.runOne(ctx, by.Translator, t.ID, send)
+			if err == nil {
+				last.Targets = append(last.Targets, b)
+			} else if !errors.Is(err, backup.ErrAbsent) {
+				failure = cmp.Or(failure, err)
+			}
+		}
+		if last.Targets == nil {
+			failure = cmp.Or(failure, backup.ErrAbsent)
+		}
+		return last, failure
+	}, nil
+}
+
+// runOne backs up to a target. It sends the target's status every few seconds, and after a success.
+func (s Backups) runOne(ctx context.Context, tr *i18n.Translator, id string, send func(api.BackupProgress)) (b status.Backup, err error) {
+	done := make(chan error, 1)
+	go func() { done <- s.Service.Run(ctx, id) }()
+	for isDone := false; !isDone; {
+		select {
+		case err = <-done:
+			isDone = true
+		case <-time.After(5 * time.Second):
+		}
+		for _, now := range s.Service.Report(tr) {
+			if now.ID == id && err == nil {
+				b, now.IsRunning = now, !isDone
+				send(api.BackupProgress{Current: &now})
+			}
+		}
+	}
+	return b, err
+}

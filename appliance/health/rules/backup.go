@@ -1,0 +1,53 @@
+package rules
+
+import (
+	"time"
+
+	"redhen/appliance/health/status"
+)
+
+// A backup is overdue after these times. A USB disk is meant to be unplugged most of the time.
+const (
+	backupOverdueAfter     = 3 * 24 * time.Hour
+	diskBackupOverdueAfter = 30 * 24 * time.Hour
+)
+
+func backupRules() []faultRule {
+	rule := func(code status.FaultCode, applies func(b status.Backup, now time.Time) bool) faultRule {
+		return faultRule{code: code, severity: status.SeverityWarning, find: func(s *ruleContext) (found []finding) {
+			for _, b := range s.report.Backups {
+				if applies(b, s.Now) {
+					f := newFinding("backup", b.Title(s.Translator), "state", b.Description)
+					f.alertSubject, f.messageVariant = b.ID, b.Kind
+					found = append(found, f)
+				}
+			}
+			return found
+		}}
+	}
+	return []faultRule{
+		{code: status.CodeBackupCodeUnsaved, severity: status.SeverityWarning, find: findUnsavedBackupCode},
+		rule(status.CodeBackupFull, func(b status.Backup, _ time.Time) bool { return b.ErrorCode == string(status.CodeBackupFull) }),
+		rule(status.CodeBackupOverdue, isBackupOverdue),
+		rule(status.CodeBackupDamaged, status.Backup.HasRecentDamage),
+		rule(status.CodeBackupPartial, func(b status.Backup, _ time.Time) bool { return b.UnreadableFiles+b.OfflineSpaces > 0 }),
+		rule(status.CodeBackupPruningHeld, func(b status.Backup, _ time.Time) bool { return b.IsPruningHeld }),
+	}
+}
+
+func isBackupOverdue(b status.Backup, now time.Time) bool {
+	since, limit := b.LastBackup, backupOverdueAfter
+	if since.IsZero() {
+		since = b.AddedAt
+	} else if b.Kind == "disk" {
+		limit = diskBackupOverdueAfter
+	}
+	return now.Sub(since).Abs() > limit // a date in the future must not silence the alert
+}
+
+func findUnsavedBackupCode(s *ruleContext) []finding {
+	if len(s.Backups) == 0 || s.BackupCode == status.BackupCodeSaved {
+		return nil
+	}
+	return []finding{{messageVariant: string(s.BackupCode)}}
+}

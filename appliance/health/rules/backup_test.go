@@ -1,0 +1,67 @@
+package rules_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"redhen/appliance/health/healthtest"
+	"redhen/appliance/health/rules"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+)
+
+const backupDay = 24 * time.Hour
+
+// factsWithBackup returns a healthy circle with a backup of the given kind and age.
+func factsWithBackup(kind string, age time.Duration, r status.BackupResult) rules.Facts {
+	f := healthtest.HealthyFacts(3)
+	r.LastBackup, r.LastCheck, r.Bytes = f.Now.Add(-age), f.Now.Add(-age), 5e9
+	f.Backups = []status.Backup{{ID: "a", Kind: kind, Name: "/mnt/backup", BoxName: "box 1", BackupResult: r}}
+	return f
+}
+
+// backupScenarios returns facts that trigger each fault of backups, by fault code.
+func backupScenarios() map[status.FaultCode]rules.Facts {
+	replaced := factsWithBackup("directory", time.Hour, status.BackupResult{})
+	replaced.BackupCode = status.BackupCodeReplaced
+	return map[status.FaultCode]rules.Facts{
+		status.CodeBackupCodeUnsaved: replaced,
+		status.CodeBackupOverdue:     factsWithBackup("directory", 4*backupDay, status.BackupResult{}),
+		status.CodeBackupFull:        factsWithBackup("directory", time.Hour, status.BackupResult{ErrorCode: "backup-full"}),
+		status.CodeBackupDamaged:     factsWithBackup("directory", time.Hour, status.BackupResult{DamagedObjects: 2, DamagedAt: healthtest.Noon}),
+		status.CodeBackupPartial:     factsWithBackup("directory", time.Hour, status.BackupResult{OfflineSpaces: 1}),
+		status.CodeBackupPruningHeld: factsWithBackup("directory", time.Hour, status.BackupResult{IsPruningHeld: true}),
+	}
+}
+
+func TestBackupOverdue_DependsOnKindAndAlertsForEachTarget(t *testing.T) {
+	for _, c := range []struct {
+		kind string
+		age  time.Duration
+		want int
+	}{
+		{"partner", 2 * backupDay, 0}, {"partner", 4 * backupDay, 2}, {"disk", 29 * backupDay, 0}, {"disk", 31 * backupDay, 2}, {"directory", -400 * backupDay, 2},
+	} {
+		f := factsWithBackup(c.kind, c.age, status.BackupResult{})
+		f.Backups = append(f.Backups, f.Backups[0])
+		f.Backups[1].ID = "b"
+		_, alerts := f.ReportAndAlerts(nil)
+		if got := len(slices.CompactFunc(alerts, func(a, b status.Alert) bool { return a.Key == b.Key })); got != c.want {
+			t.Errorf("%s after %v: %d alerts, want %d", c.kind, c.age, got, c.want)
+		}
+	}
+}
+
+func TestBackup_IsNoHouseAndIsShownOnlyToKeepers(t *testing.T) {
+	f := healthtest.HealthyFacts(1)
+	without := rules.BuildReport(f)
+	f.Backups = factsWithBackup("partner", time.Hour, status.BackupResult{}).Backups
+	r := rules.BuildReport(f)
+	if r.SafetyVerdict != without.SafetyVerdict || r.SummaryText != without.SummaryText {
+		t.Errorf("a backup changes the verdict to %q", r.SummaryText)
+	}
+	if len(r.VisibleTo(i18n.English(), "mia", false).Backups) != 0 || len(r.VisibleTo(i18n.English(), "ben", true).Backups) != 1 {
+		t.Error("exactly the keepers must see the backups")
+	}
+}

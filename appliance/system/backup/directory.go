@@ -1,0 +1,135 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"redhen/appliance/health/status"
+	"redhen/appliance/system/backup/format"
+	"redhen/appliance/system/backup/store"
+	"redhen/provision/ident"
+)
+
+// sharedDiskReserve is the free space that a backup leaves on the box's own disk.
+const sharedDiskReserve = 512 << 20
+
+// prepareDirectory checks that a directory can take this circle's backups, and creates the store.
+func (s *Service) prepareDirectory(ctx context.Context, t Target, keys format.Keys) error {
+	has := func(name string) bool { _, err := os.Lstat(filepath.Join(t.Path, name)); return err == nil }
+	isStore := has("lock") || has("objects") && has("snapshots")
+	switch {
+	case !filepath.IsAbs(t.Path):
+		return s.refusal("relative", t)
+	case strings.HasPrefix(resolve(t.Path)+"/", resolve(s.cfg.StateDir)+"/"):
+		return s.refusal("in-state", t)
+	case !isStore && (has("objects") || has("snapshots") || has("index") || has("status")):
+		return s.refusal("in-use", t)
+	case isPrivateTemp(resolve(t.Path)):
+		return s.refusal("private-tmp", t)
+	}
+	if source, err := store.OpenReadOnly(t.Path); err == nil {
+		if _, err := s.listOwn(ctx, t, source, keys); err != nil {
+			return err
+		}
+	}
+	dir, err := store.Open(store.Config{Dir: t.Path})
+	switch {
+	case errors.Is(err, store.ErrBusy): // it is a target already
+		return nil
+	case errors.Is(err, syscall.ENOTDIR):
+		return s.refusal("no-directory", t)
+	case err != nil:
+		return err
+	}
+	return dir.Close()
+}
+
+// resolve returns an absolute path without symbolic links. The last elements need not exist.
+func resolve(path string) string {
+	path, _ = filepath.Abs(path) // an unknown working directory leaves nothing to compare
+	if real, err := filepath.EvalSymlinks(path); err == nil || filepath.Dir(path) == path {
+		return real
+	}
+	return filepath.Join(resolve(filepath.Dir(path)), filepath.Base(path))
+}
+
+// isPrivateTemp reports whether systemd deletes a path when the service stops; see PrivateTmp in
+// systemd.exec(5).
+func isPrivateTemp(path string) bool {
+	mounts, _ := os.ReadFile("/proc/self/mountinfo") // only Linux has it
+	return (strings.HasPrefix(path+"/", "/tmp/") || strings.HasPrefix(path+"/", "/var/tmp/")) && strings.Contains(string(mounts), "/tmp /tmp ") && strings.Contains(string(mounts), "/systemd-private-")
+}
+
+// SharesDisk reports whether a directory is on the file system that has the box's own data.
+func (s *Service) SharesDisk(dir string) bool {
+	var a, b syscall.Stat_t
+	return syscall.Stat(dir, &a) == nil && syscall.Stat(s.cfg.StateDir, &b) == nil && a.Dev == b.Dev
+}
+
+func readDirectory(_ context.Context, t Target) (format.Source, func() error, error) {
+	source, err := store.OpenReadOnly(t.Path)
+	return source, func() error { return nil }, err
+}
+
+// openDirectory fails unless Add has prepared the directory, so an empty mount point stays empty.
+func (s *Service) openDirectory(_ context.Context, t Target) (format.Store, func() error, error) {
+	cfg := store.Config{Dir: t.Path, MustExist: true, IsOftenAway: true, Uptime: s.cfg.Uptime, Now: s.cfg.Now}
+	if s.SharesDisk(t.Path) {
+		cfg.MinFreeBytes = sharedDiskReserve
+	}
+	dir, err := store.Open(cfg)
+	if err != nil {
+		return nil, nil, err
+	}
+	return dir, dir.Close, nil
+}
+
+// maintain prunes and scrubs a directory or disk, all of it if a sample was damaged. It returns the
+// number of damaged files. While the printed code is outdated, the backups that it opens are kept.
+func (s *Service) maintain(ctx context.Context, dir *store.Dir, isSuspect bool, h *History) (damaged int, err error) {
+	before := dir.Usage()
+	if keeps := s.CodeState() == status.BackupCodeReplaced; keeps != before.KeepsEverything {
+		err = dir.SetKeepEverything(keeps)
+	}
+	if err == nil && isSuspect {
+		err = dir.Scrub(ctx)
+	} else if err == nil {
+		err = dir.Maintain(ctx)
+	}
+	h.IsPruningHeld = dir.Usage().NeedsConfirmation()
+	return int(dir.Usage().Dropped - before.Dropped), err
+}
+
+// Prune lets a directory or disk of this box delete again what is older than 30 days, after it has
+// held that back. With keepsOnlyNewest, it deletes all earlier backups at once.
+func (s *Service) Prune(ctx context.Context, id string, keepsOnlyNewest bool, by ident.AccountID) error {
+	t, err := s.Find(id)
+	if err != nil {
+		return err
+	} else if t.Kind == Partner || !s.canOpen(t) {
+		return s.refusal("elsewhere", t)
+	}
+	return s.explain(t, s.withTurn(ctx, t.ID, func(ctx context.Context) error {
+		target, close, err := s.drivers[t.Kind].Open(ctx, t)
+		if err != nil {
+			return err
+		}
+		dir, h := target.(*store.Dir), t.History
+		if err = dir.ConfirmPruning(ctx); keepsOnlyNewest {
+			err = dir.KeepOnlyNewest(ctx) // it also works on a disk that is too full for the confirmation
+		} else if err == nil {
+			err = dir.Prune(ctx)
+		}
+		if now, findErr := s.Find(t.ID); findErr == nil {
+			h = now.History // a run may have ended meanwhile
+		}
+		h.IsPruningHeld = dir.Usage().NeedsConfirmation()
+		s.record(ctx, t.ID, h)
+		s.audit("backup-pruned", by, t.Name)
+		return errors.Join(err, close())
+	}))
+}

@@ -1,0 +1,265 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"slices"
+	"syscall"
+	"time"
+
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+	"redhen/appliance/i18n/usererror"
+	"redhen/appliance/system/backup/format"
+	"redhen/appliance/system/backup/store"
+	"redhen/provision/sleep"
+	"redhen/raftnode"
+)
+
+const (
+	// sampleSize objects are read back after each commit. That finds a loss of 1 % within a week with a
+	// probability of 99.9 %.
+	sampleSize = 100
+	// leaseWait is long enough for the vault to break the lease of a dead box.
+	leaseWait = 5 * time.Minute
+)
+
+// Start begins a run in the background, at the box that has the target.
+func (s *Service) Start(ctx context.Context, id string) error {
+	t, err := s.Find(id)
+	if err != nil {
+		return err
+	} else if !s.canOpen(t) {
+		return s.request(ctx, t)
+	}
+	s.job(t.ID, func(j *job) { j.isRequested = true })
+	s.wakeUp()
+	return nil
+}
+
+// Run makes a backup now and waits for it, also if another box has the target. It follows any run in
+// progress. [Service.Report] has the progress and the result.
+func (s *Service) Run(ctx context.Context, id string) error {
+	t, err := s.Find(id)
+	if err != nil {
+		return err
+	} else if s.canOpen(t) {
+		return s.run(ctx, t.ID, func(Target) bool { return true })
+	}
+	wanted := t.Requests + 1
+	for err = s.request(ctx, t); err == nil && t.History.Requests < wanted; {
+		if err = errors.Join(sleep.For(ctx, time.Second), s.checkOnline(ctx, t)); err == nil {
+			t, err = s.Find(t.ID)
+		}
+	}
+	if h := t.History; err == nil && h.ErrorCode != "" {
+		err = i18n.Conflict(h.ErrorCode, "backup.error.text", "text", h.ErrorText)
+		if h.ErrorCode == usererror.From(ErrAbsent).Code() {
+			err = ErrAbsent
+		}
+	}
+	return err
+}
+
+// request asks the box that has a target for a run.
+func (s *Service) request(ctx context.Context, t Target) error {
+	if err := s.checkOnline(ctx, t); err != nil {
+		return err
+	}
+	return s.Update(ctx, t.ID, func(now *Target) { now.Requests = max(now.Requests, t.Requests+1) })
+}
+
+func (s *Service) checkOnline(ctx context.Context, t Target) error {
+	st, err := s.cfg.Node.Status(ctx)
+	if err == nil && (s.cfg.Node.Partitioned() || !slices.ContainsFunc(st.OtherBoxes, func(b raftnode.BoxStatus) bool { return b.Box == t.Box && b.Online })) {
+		err = s.refusal("box-offline", t)
+	}
+	return err
+}
+
+// withTurn calls fn once nothing else changes the target at this box.
+func (s *Service) withTurn(ctx context.Context, id string, fn func(context.Context) error) error {
+	turn := s.job(id).turn
+	select {
+	case turn <- struct{}{}:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	s.job(id, func(j *job) { j.cancel, j.isRequested = cancel, false })
+	defer func() {
+		cancel()
+		s.job(id, func(j *job) { j.cancel, j.writer = nil, nil })
+		<-turn
+	}()
+	return fn(ctx)
+}
+
+// run backs up to a target, if isWanted still holds when it is this box's turn.
+func (s *Service) run(ctx context.Context, id string, isWanted func(Target) bool) error {
+	return s.withTurn(ctx, id, func(ctx context.Context) error {
+		t, err := s.Find(id)
+		if err == nil && !s.isActive(s.cfg.Box) {
+			return errLeft
+		}
+		if err == nil && t.Box == "" {
+			var release func()
+			if release, err = s.acquireLease(ctx, id); err == nil {
+				defer release()
+				t, err = s.Find(id)
+			}
+		}
+		if err != nil || !isWanted(t) {
+			return err
+		}
+		h := t.History
+		err = s.explain(t, s.backUp(ctx, t, &h))
+		if ctx.Err() == nil && (!errors.Is(err, ErrAbsent) || t.Requests > h.Requests) {
+			h.Requests = t.Requests
+			setError(&h.BackupResult, err)
+			s.cfg.Logger.Info("backup ended", "target", t.ID, "err", err)
+		} else if h.LastBackup.Equal(t.History.LastBackup) {
+			return err
+		}
+		s.record(ctx, id, h)
+		return err
+	})
+}
+
+// acquireLease keeps the other boxes from sending to a partner too. That only saves work, so a box
+// without a majority goes ahead.
+func (s *Service) acquireLease(ctx context.Context, id string) (release func(), err error) {
+	if s.cfg.Node.Partitioned() {
+		return func() {}, nil
+	}
+	waitCtx, cancel := context.WithTimeout(ctx, leaseWait)
+	defer cancel()
+	lease, err := s.cfg.Vault.AcquireLease(waitCtx, "backup/"+id)
+	switch {
+	case ctx.Err() != nil && err != nil:
+		return nil, ctx.Err()
+	case err != nil && waitCtx.Err() != nil && !s.cfg.Node.Partitioned():
+		return nil, errBusy
+	case err != nil:
+		return func() {}, nil
+	}
+	return func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout)
+		defer cancel()
+		_ = lease.Release(ctx) // otherwise it expires
+	}, nil
+}
+
+// backUp commits a snapshot, checks it, and replaces what is damaged. It notes its findings in h, even
+// if it fails later.
+func (s *Service) backUp(ctx context.Context, t Target, h *History) (err error) {
+	keys, err := s.keys()
+	if err != nil {
+		return err
+	}
+	target, close, err := s.drivers[t.Kind].Open(ctx, t)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, close()) }()
+	for round, total := 0, 0; ; round++ {
+		replaced, bad, err := s.commitAndVerify(ctx, t, target, keys.Keys, h)
+		if total += replaced + bad; replaced+bad > 0 {
+			h.DamagedObjects, h.DamagedAt, h.IsDamageLeft = total, s.cfg.Now(), true
+		}
+		if err != nil || bad == 0 {
+			h.IsDamageLeft = h.IsDamageLeft && err != nil
+			return err
+		} else if round == 2 {
+			return s.refusal("damaged", t)
+		}
+	}
+}
+
+// commitAndVerify adds a snapshot. It returns how many objects had vanished from the target and were
+// replaced, and how many it has found damaged. The target drops those, so the next snapshot replaces
+// them.
+func (s *Service) commitAndVerify(ctx context.Context, t Target, target format.Store, keys format.Keys, h *History) (replaced, bad int, err error) {
+	earlier, err := s.listOwn(ctx, t, target, keys)
+	if err != nil {
+		return 0, 0, err
+	}
+	dir, isLocal := target.(*store.Dir)
+	if isLocal {
+		replaced = -int(dir.Usage().Dropped)
+	}
+	w, err := format.NewWriter(ctx, target, keys)
+	if err != nil {
+		return 0, 0, err
+	} else if isLocal {
+		replaced += int(dir.Usage().Dropped) // the writer has had the files listed
+	}
+	s.job(t.ID, func(j *job) { j.writer = w })
+	p := &pass{Config: &s.cfg, writer: w, reader: format.NewReader(target, keys), earlier: earlier}
+	snapshot, err := p.commit(ctx)
+	if errors.Is(err, format.ErrIncomplete) { // an object has vanished during the run
+		return replaced, 1, nil
+	} else if err != nil {
+		return replaced, 0, err
+	}
+	h.LastBackup, h.Bytes, h.UploadedBytes, h.Generations = snapshot.Time, snapshot.Bytes, w.Uploaded(), len(keys)
+	h.IsPartitioned, h.UnreadableFiles, h.OfflineSpaces = snapshot.IsPartitioned, snapshot.UnreadableFiles, p.offlineSpaces
+	if _, bad, err = w.Verify(sampleSize); err == nil {
+		h.LastCheck = s.cfg.Now()
+	}
+	if err == nil && isLocal {
+		var more int
+		more, err = s.maintain(ctx, dir, bad > 0, h)
+		bad += more
+	}
+	return replaced, bad, err
+}
+
+// listOwn returns the snapshots at a target. It fails if they belong to another circle, whose objects
+// a commit would release for pruning.
+func (s *Service) listOwn(ctx context.Context, t Target, source format.Source, keys format.Keys) ([]format.Snapshot, error) {
+	list, err := format.List(ctx, source, keys.Codes()...)
+	switch {
+	case errors.Is(err, format.ErrWrongCode):
+		return nil, s.refusal("foreign", t)
+	case errors.Is(err, format.ErrNoBackup) || errors.Is(err, format.ErrDamaged):
+		return nil, nil
+	}
+	return list, err
+}
+
+// explain returns an error for keepers that names the target.
+func (s *Service) explain(t Target, err error) error {
+	isAny := func(targets ...error) bool {
+		return slices.ContainsFunc(targets, func(e error) bool { return errors.Is(err, e) })
+	}
+	var name string
+	switch {
+	case errors.Is(err, format.ErrFull):
+		return &i18n.Error{Key: "backup.error.full." + string(t.Kind), Args: []any{"name", t.Name}, StableCode: string(status.CodeBackupFull), Status: 507, Cause: err}
+	case err == nil || errors.Is(err, context.Canceled):
+		return err
+	case t.Kind == Directory && isAny(format.ErrNoBackup, fs.ErrNotExist, syscall.ENOTDIR):
+		name = "missing"
+	case usererror.From(err) != nil && !errors.Is(err, context.DeadlineExceeded):
+		return usererror.From(err)
+	case t.Kind == Directory && isAny(fs.ErrPermission, syscall.EROFS):
+		name = "read-only"
+	default:
+		name = "other"
+	}
+	return &i18n.Error{Key: "backup.error." + name, Args: []any{"name", t.Name, "why", err.Error()}, StableCode: "backup-" + name, Status: 409, Cause: err}
+}
+
+// setError notes why a run has failed, or that it has not. It stores texts, because a box of another
+// release may lack the message.
+func setError(r *status.BackupResult, err error) {
+	r.ErrorCode, r.ErrorTexts = "", nil
+	if e := usererror.From(err); e != nil {
+		r.ErrorCode, r.ErrorTexts = e.Code(), map[string]string{}
+		for _, tr := range i18n.Languages() {
+			r.ErrorTexts[tr.Lang()] = e.Translate(tr)
+		}
+	}
+}

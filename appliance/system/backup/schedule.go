@@ -1,0 +1,172 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"redhen/appliance/system/backup/format"
+)
+
+const (
+	nightlyHour = 3 // local time
+	// settleTime follows the start of a box, so that it finds its peers, and the addition of a target,
+	// so that a keeper can run the first backup and watch it.
+	settleTime = 10 * time.Minute
+	// minInterval separates scheduled backups at one box, whatever the clocks say.
+	minInterval = 6 * time.Hour
+	// The delay after a failure doubles from firstRetry to maxRetry.
+	firstRetry = 5 * time.Minute
+	maxRetry   = 2 * time.Hour
+)
+
+// job is what only this box knows about a target. Its times are monotonic.
+type job struct {
+	turn        chan struct{}      // holds a value while the target is being changed
+	cancel      context.CancelFunc // non-nil during a run
+	writer      *format.Writer     // non-nil while a run uploads
+	isRequested bool
+	isScheduled bool // the scheduler has started a run that has not ended
+	lastRun     time.Time
+	retryDelay  time.Duration // zero if the last scheduled run succeeded
+	unsaved     History       // zero once the vault has it
+}
+
+// job returns a copy of a target's job, after it has applied any changes.
+func (s *Service) job(id string, changes ...func(*job)) job {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.jobs[id] == nil {
+		s.jobs[id] = &job{turn: make(chan struct{}, 1)}
+	}
+	for _, change := range changes {
+		change(s.jobs[id])
+	}
+	return *s.jobs[id]
+}
+
+// RunSchedule runs each target every night and on request, until ctx ends. It also replaces the keys
+// after a theft or split, and stores the results that had to wait for a majority.
+func (s *Service) RunSchedule(ctx context.Context) error {
+	var runs sync.WaitGroup
+	defer runs.Wait()
+	for started := time.Now(); ; {
+		changed, targets := s.cfg.Node.CircleChanged(), s.Targets()
+		s.cancelRemoved(targets)
+		var poll <-chan time.Time // nil, so that a box without backups stays idle
+		if err := s.writePending(ctx, targets); err != nil || len(targets) > 0 {
+			poll = time.After(time.Minute)
+		}
+		for _, t := range targets {
+			j := s.job(t.ID)
+			isAsked := j.isRequested || t.Box == s.cfg.Box && t.Requests > t.History.Requests
+			if j.isScheduled || j.cancel != nil || !s.canOpen(t) {
+				continue
+			} else if isAsked || time.Since(started) >= settleTime && s.isDue(t) && !s.isPaused(t, j) {
+				s.job(t.ID, func(j *job) { j.isScheduled = true })
+				runs.Go(func() { s.runScheduled(ctx, t, j.isRequested) })
+			}
+		}
+		select {
+		case <-changed:
+		case <-poll:
+		case <-s.wake:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// isDue reports whether a target lacks last night's backup, or one with the current code. A backup from
+// the future means that a clock was wrong, and does not count.
+func (s *Service) isDue(t Target) bool {
+	now, last := s.cfg.Now(), t.History.LastBackup
+	night := time.Date(now.Year(), now.Month(), now.Day(), nightlyHour, 0, 0, 0, now.Location())
+	if night.After(now) {
+		night = night.AddDate(0, 0, -1)
+	}
+	return now.Sub(t.AddedAt).Abs() >= settleTime && (last.Before(night) || last.After(now.Add(time.Hour)) || s.lacksCurrentKey(t))
+}
+
+func (s *Service) lacksCurrentKey(t Target) bool {
+	r, _ := s.keys() // without keys no run is possible
+	return t.History.Generations < len(r.Keys)
+}
+
+// isPaused reports whether the last scheduled run is too recent for another one.
+func (s *Service) isPaused(t Target, j job) bool {
+	if j.retryDelay > 0 || s.lacksCurrentKey(t) {
+		return time.Since(j.lastRun) < j.retryDelay
+	}
+	return time.Since(j.lastRun) < minInterval
+}
+
+func (s *Service) runScheduled(ctx context.Context, t Target, isRequested bool) {
+	err := s.run(ctx, t.ID, func(t Target) bool { return isRequested || t.Requests > t.History.Requests || s.isDue(t) })
+	s.job(t.ID, func(j *job) {
+		j.isScheduled, j.lastRun, j.retryDelay = false, time.Now(), min(max(2*j.retryDelay, firstRetry), maxRetry)
+		if err == nil {
+			j.retryDelay = 0
+		}
+	})
+}
+
+// cancelRemoved stops the runs of targets that a keeper has removed or a merge has ended.
+func (s *Service) cancelRemoved(targets []Target) {
+	var ids []string
+	s.locked(func() { ids = slices.Collect(maps.Keys(s.jobs)) })
+	for _, id := range ids {
+		if j := s.job(id); j.cancel != nil && !slices.ContainsFunc(targets, func(t Target) bool { return t.ID == id }) {
+			if _, err := s.Find(id); err != nil { // it may have been added just now
+				j.cancel()
+			}
+		}
+	}
+}
+
+// writePending writes what has to wait for a majority.
+func (s *Service) writePending(ctx context.Context, targets []Target) error {
+	if s.cfg.Node.Partitioned() {
+		return errBusy
+	}
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	err := errors.Join(s.replaceExposedKeys(ctx), s.logEvents(ctx))
+	for _, t := range targets {
+		err = errors.Join(err, s.saveHistory(ctx, t.ID))
+	}
+	return err
+}
+
+// record makes h the history of a target: at once for this box, and for the others as soon as a
+// majority is reachable.
+func (s *Service) record(ctx context.Context, id string, h History) {
+	h.Revision++
+	s.job(id, func(j *job) { j.unsaved = h })
+	if !s.cfg.Node.Partitioned() {
+		ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+		defer cancel()
+		_ = s.saveHistory(ctx, id) // the scheduler tries again
+	}
+}
+
+func (s *Service) saveHistory(ctx context.Context, id string) error {
+	h := s.job(id).unsaved
+	if h.Revision == 0 {
+		return nil
+	}
+	err := s.Update(ctx, id, func(t *Target) {
+		if h.Revision > t.History.Revision {
+			t.History = h
+		}
+	})
+	s.job(id, func(j *job) {
+		if err == nil && j.unsaved.Revision == h.Revision {
+			j.unsaved = History{}
+		}
+	})
+	return err
+}

@@ -1,0 +1,169 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"redhen/appliance/account"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+)
+
+func (a *app) backupCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "backup", Short: "Keep encrypted backups of the whole circle outside it"}
+	cmd.AddCommand(
+		a.backupAddCommand(),
+		a.backupRunCommand(),
+		a.backupListCommand(),
+		a.backupCodeCommand(),
+		a.backupPruneCommand(),
+		a.backupRemoveCommand(),
+	)
+	return cmd
+}
+
+// backupKeeperCommand returns a command that completes r with a keeper's login and password and with
+// the target that use names, and then calls run.
+func (a *app) backupKeeperCommand(use, short string, r *api.BackupRequest, run func(context.Context) error, requiredFlags ...string) *cobra.Command {
+	cmd := &cobra.Command{Use: use, Short: short, Args: cobra.ExactArgs(strings.Count(use, " ")), Annotations: stdinHelpAnnotation("the keeper's password")}
+	cmd.Flags().StringVar(&r.KeeperLogin, "keeper", "", "login name of a keeper")
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		if err := requireFlags(cmd, append(requiredFlags, "keeper")...); err != nil {
+			return err
+		}
+		r.KeeperLogin, r.Target = account.NormalizeLoginName(r.KeeperLogin), a.backupTargetArg(args)
+		if r.Password, err = a.readPasswordOf(r.KeeperLogin); err != nil {
+			return err
+		}
+		return run(cmd.Context())
+	}
+	return cmd
+}
+
+// backupTargetArg returns the ID or name in args, if any. The name of a directory is its absolute path.
+func (a *app) backupTargetArg(args []string) string {
+	name := strings.Join(args, "")
+	if _, err := os.Stat(filepath.Join(name, "snapshots")); name != "" && (err == nil || strings.Contains(name, "/")) {
+		return a.pathOnBox(name)
+	}
+	return name
+}
+
+// pathOnBox makes a path absolute, unless the box is another machine.
+func (a *app) pathOnBox(path string) string {
+	if abs, err := filepath.Abs(path); err == nil && a.remote == nil {
+		return abs
+	}
+	return filepath.Clean(path)
+}
+
+func (a *app) backupAddCommand() *cobra.Command {
+	var r api.BackupRequest
+	cmd := a.backupKeeperCommand("add", "Back up to a directory of this box every night, and print the backup code", &r, func(ctx context.Context) error {
+		r.Dir = a.pathOnBox(r.Dir)
+		return printResponse(ctx, a, api.AddBackupDirectory, r, func(w io.Writer, c api.BackupCode) {
+			printBackupCode(w, c)
+			fmt.Fprintf(w, "\nThe first backup to %s begins in 10 minutes. To begin now, run: %s backup run\n", r.Dir, a.program())
+			if c.SharesDisk {
+				fmt.Fprintln(w, "That directory is on the box's own disk, so one failure destroys both. If you meant another disk, mount it and repeat this command.")
+			}
+		})
+	}, "dir")
+	cmd.Flags().StringVar(&r.Dir, "dir", "", "the `DIR` that receives the backups; it is created if necessary")
+	return cmd
+}
+
+func printBackupCode(w io.Writer, c api.BackupCode) {
+	fmt.Fprintf(w, "%s\n\nPrint this backup code, and keep it outside this house and away from the backups. Nobody can restore without it.\n", c.Code)
+}
+
+func (a *app) backupCodeCommand() *cobra.Command {
+	var r api.BackupRequest
+	cmd := a.backupKeeperCommand("code", "Print the backup code again, or replace it", &r, func(ctx context.Context) error {
+		return printResponse(ctx, a, api.GetBackupCode, r, func(w io.Writer, c api.BackupCode) {
+			if printBackupCode(w, c); r.ReplacesCode {
+				fmt.Fprintln(w, "Keep the old code until every directory, disk and partner has a new backup. See redhen backup list.")
+			}
+		})
+	})
+	cmd.Flags().BoolVar(&r.ReplacesCode, "replace", false, "replace the code; the old one cannot open later backups")
+	return cmd
+}
+
+func (a *app) backupPruneCommand() *cobra.Command {
+	var r api.BackupRequest
+	cmd := a.backupKeeperCommand("prune TARGET", "Confirm that a directory or disk may delete the backups that are older than 30 days", &r, func(ctx context.Context) error {
+		return a.printSuccessIfOK(api.PruneBackup.Run(ctx, a.apiClient(), r), "Done. To see the backups that are left, run: %s backup list", a.program())
+	})
+	cmd.Flags().BoolVar(&r.KeepsOnlyNewest, "keep-newest", false, "delete all backups but the newest now, to free a full disk")
+	return cmd
+}
+
+func (a *app) backupRemoveCommand() *cobra.Command {
+	var r api.BackupRequest
+	return a.backupKeeperCommand("remove TARGET", "Stop backing up to a directory, disk or partner", &r, func(ctx context.Context) error {
+		return a.printSuccessIfOK(api.RemoveBackup.Run(ctx, a.apiClient(), r), "No more backups go there. The existing ones were not deleted, and the backup code still opens them.")
+	})
+}
+
+func (a *app) backupRunCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "run [TARGET]", Short: "Back up now, to all targets or to the one with this path, name or ID", Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			tr := i18n.English()
+			last, err := api.RunBackup.Call(cmd.Context(), a.apiClient(), api.RunBackupRequest{Target: a.backupTargetArg(args)}, func(p api.BackupProgress) {
+				switch b := p.Current; {
+				case b == nil || a.jsonOutput:
+				case !b.IsRunning:
+					fmt.Fprintf(sanitizingWriter{a.stdout}, "%s Sent %s.\n", describeBackup(*b), tr.FormatBytes(b.UploadedBytes))
+				case isTerminal(a.stderr):
+					fmt.Fprintf(sanitizingWriter{a.stderr}, "%s: %s sent …\n", b.Title(tr), tr.FormatBytes(b.SentBytes))
+				}
+			})
+			if err != nil {
+				return err
+			}
+			return a.printResult(last, func(io.Writer) {})
+		},
+	}
+}
+
+func describeBackup(b status.Backup) string { return b.Title(i18n.English()) + ": " + b.Description }
+
+func (a *app) backupListCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "list", Aliases: []string{"status"}, Short: "List the directories, disks and partners, and the backups in each", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return printResponse(cmd.Context(), a, api.ListBackups, api.None{}, printBackups)
+		},
+	}
+}
+
+func printBackups(w io.Writer, list api.BackupList) {
+	if len(list.Targets) == 0 {
+		fmt.Fprintln(w, "No backups are set up. See redhen backup add --help.")
+	}
+	for _, t := range list.Targets {
+		fmt.Fprintf(w, "%s  %s\n", t.ID, describeBackup(t.Backup))
+		if t.ListError != "" && t.ListError != t.ErrorText(i18n.English()) {
+			fmt.Fprintf(w, "  %s\n", t.ListError)
+		}
+		for _, s := range t.Snapshots {
+			fmt.Fprintf(w, "  %4d  %s  %s", s.Sequence, s.Time.Local().Format("2006-01-02 15:04"), status.FormatBytes(s.Bytes))
+			if s.IsPartitioned {
+				fmt.Fprint(w, ", made while other houses were out of reach")
+			}
+			if s.UnreadableFiles > 0 {
+				fmt.Fprintf(w, ", unreadable files: %d", s.UnreadableFiles)
+			}
+			fmt.Fprintln(w)
+		}
+	}
+}
