@@ -1,6 +1,10 @@
 package appliance
 
-import "redhen/appliance/system/backup/usb"
+import (
+	"redhen/appliance/system/backup"
+	"redhen/appliance/system/backup/usb"
+	"redhen/provision/ident"
+)
 
 // newUSBDisks returns the disks that can take backups. It returns nil unless the box runs from its SD
 // card, because the disks of any other machine belong to its administrator.
@@ -11,4 +15,22 @@ func (a *Appliance) newUSBDisks() *usb.Disks {
 		return usb.NewDisks(&usb.Machine{RootFS: a.cfg.MachineFS, MountDir: "/run/redhen/backup"})
 	}
 	return nil
+}
+
+// backupDisksFeature backs up to the USB disks that keepers have chosen.
+func (a *Appliance) backupDisksFeature() feature {
+	if a.usbDisks == nil {
+		return feature{}
+	}
+	targets := &usb.Targets{
+		Disks: a.usbDisks, Service: a.backups, Box: a.boxIdentity.ID, Uptime: a.totalUptime,
+		Circle: func() ident.CircleID { return a.circle.Roster().Circle() },
+	}
+	a.backups.Register(backup.Disk, targets.Driver())
+	return feature{services: []service{{name: "backup disks", run: targets.Run}}}
+}
+
+// isBackupDisk keeps a flashed box from erasing a backup disk for another purpose.
+func (a *Appliance) isBackupDisk(name string) bool {
+	return a.usbDisks.HasTarget(name, a.backups.Targets())
 }

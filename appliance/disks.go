@@ -20,7 +20,7 @@ func (a *Appliance) sdCardWriter() ops.SDCardWriter {
 		return nil
 	}
 	running := card.RunningSlot()
-	return flash.CardWriter{RootFS: a.cfg.MachineFS, RunningSystem: flash.NewRunningSystem(a.cfg.UpdateConfig.RunningRelease, running, card.BootDir, card.RootDevice(running), a.cfg.StateDir)}
+	return flash.CardWriter{RootFS: a.cfg.MachineFS, IsBackupDisk: a.isBackupDisk, RunningSystem: flash.NewRunningSystem(a.cfg.UpdateConfig.RunningRelease, running, card.BootDir, card.RootDevice(running), a.cfg.StateDir)}
 }
 
 // dataDiskManager lets the box store its data on an external disk.
@@ -36,7 +36,7 @@ func (a *Appliance) newDataDiskManager() *dataDiskManager {
 	d := &dataDiskManager{updater: a.releaseManager.Updater, diskLock: a.diskLock}
 	d.Manager = &datadisk.Manager{
 		RootFS: a.cfg.MachineFS, CardDataDir: layout.DataPartitionMountDir, StateDir: a.cfg.StateDir, Box: string(a.boxIdentity.ID),
-		DiskKey: a.diskLock.KeyForDiskMove, Logger: a.log,
+		DiskKey: a.diskLock.KeyForDiskMove, IsBackupDisk: a.isBackupDisk, Logger: a.log,
 		Restart: func(ctx context.Context, prepare func() error) error {
 			return d.applyAndRestart(func() error { return d.diskLock.WithClearKey(ctx, prepare) }) // init needs the key to copy the rest
 		},

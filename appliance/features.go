@@ -45,6 +45,7 @@ func (a *Appliance) openFeatures() {
 		a.servicesFeature,
 		a.encryptionFeature,
 		a.backupFeature,
+		a.backupDisksFeature,
 		a.evictionFeature,
 	} {
 		f := open()

@@ -138,6 +138,14 @@ func (p Presenter) Content(ctx context.Context) (panel.ScreenContent, panel.LEDS
 	}
 	var light panel.LEDState
 	s.StatusText, light = panelSummary(tr, box, state.StatusReport)
+	for _, b := range state.StatusReport.Backups {
+		if b.IsPluggedIn() {
+			s.StatusText += " " + b.Title(tr) + ": " + b.Description
+		}
+		if b.DiskState == status.DiskInUse && light == panel.LEDAllSafe {
+			light = panel.LEDBusy
+		}
+	}
 	if state.IsReleaseTooOld {
 		s.StatusText, light = tr.Translate("stuck.screen", "head", tr.Translate("old.waits.head")), panel.LEDError
 	}

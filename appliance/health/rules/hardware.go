@@ -3,6 +3,7 @@ package rules
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"redhen/appliance/health/facts"
@@ -113,6 +114,8 @@ func findUnsetClock(s *ruleContext) []finding {
 func findBetterDisk(s *ruleContext) []finding {
 	h := s.Hardware
 	if !h.HasVolume || h.StateVolume.Disk.Kind != disk.SDCard && h.StateVolume.Disk.Kind != disk.USBStick {
+		return nil
+	} else if slices.ContainsFunc(s.Backups, status.Backup.IsPluggedIn) { // the advice would be to erase it
 		return nil
 	}
 	best, ok := disk.BestForData(h.BoardReport.Disks, minReplacementDiskBytes)

@@ -2,6 +2,7 @@ package rules_test
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -94,6 +95,14 @@ func TestHardware_ReportsExpectedFaultsPerBoard(t *testing.T) {
 	}
 	if got := hardwareFaultCodes(healthtest.HealthyFacts(3)); len(got) != 0 {
 		t.Errorf("nothing is known of the machine, and yet: %q", got)
+	}
+}
+
+func TestHardware_DoesNotAdviseMovingToBackupDisk(t *testing.T) {
+	f := hardwareScenarios()[status.CodeBetterDiskAvailable]
+	f.Backups = []status.Backup{{Kind: "disk", AddedAt: f.Now, DiskState: status.DiskRemovable}}
+	if codes := hardwareFaultCodes(f); slices.Contains(codes, string(status.CodeBetterDiskAvailable)) {
+		t.Errorf("got %q", codes)
 	}
 }
 

@@ -20,10 +20,24 @@ type Backup struct {
 	// NeedsOldCode means that the backup code was replaced after the last backup.
 	NeedsOldCode bool `json:"needs_old_code,omitempty"`
 	// IsRunning and SentBytes describe a run at the reporting box.
-	IsRunning   bool   `json:"running,omitempty"`
-	SentBytes   int64  `json:"sent_bytes,omitempty"`
-	Description string `json:"words"`
+	IsRunning   bool      `json:"running,omitempty"`
+	SentBytes   int64     `json:"sent_bytes,omitempty"`
+	DiskState   DiskState `json:"disk_state,omitempty"` // of a disk at the reporting box
+	Description string    `json:"words"`
 }
+
+// DiskState says whether a backup disk is plugged in, and whether it can be unplugged.
+type DiskState string
+
+// The states of a backup disk.
+const (
+	DiskUnplugged DiskState = "unplugged"
+	DiskInUse     DiskState = "in-use" // or about to be used
+	DiskRemovable DiskState = "removable"
+)
+
+// IsPluggedIn reports whether the backup is on a disk that is plugged into the reporting box.
+func (b Backup) IsPluggedIn() bool { return b.DiskState == DiskInUse || b.DiskState == DiskRemovable }
 
 // BackupResult is what the runs of a backup have found. The vault stores it, so its JSON is permanent.
 type BackupResult struct {
@@ -84,6 +98,7 @@ func (b Backup) Describe(tr *i18n.Translator, now time.Time) string {
 	add(b.NeedsOldCode, "old-code")
 	add(b.IsRunning, "running", "size", tr.FormatBytes(b.SentBytes))
 	add(b.ErrorCode != "", "failed", "why", b.ErrorText(tr))
+	add(b.DiskState != "", string(b.DiskState))
 	return strings.Join(sentences, " ")
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"redhen/appliance/account/vault"
+	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/appliance/system/backup/format"
 	"redhen/provision/ident"
@@ -58,8 +59,8 @@ type Config struct {
 	RecycleChunk func([]byte)
 	// IsVaultExposed reports whether a box that was stolen or has split off knows the vault's secret.
 	IsVaultExposed func() bool
-	Uptime func() time.Duration // the total running time of the box
-	Now            func() time.Time // its location decides when it is night
+	Uptime         func() time.Duration // the total running time of the box
+	Now            func() time.Time     // its location decides when it is night
 	Logger         *slog.Logger
 }
 
@@ -68,6 +69,8 @@ type Driver struct {
 	Open func(context.Context, Target) (_ format.Store, close func() error, _ error)
 	// OpenSource opens a target for reading, possibly during a run. If it is nil, Open is used.
 	OpenSource func(context.Context, Target) (_ format.Source, close func() error, _ error)
+	// DiskState says whether a disk of this box can be unplugged. It may be nil.
+	DiskState func(Target) status.DiskState
 }
 
 // Service manages and runs the backups of a circle at one box. It is safe for concurrent use.
@@ -84,7 +87,7 @@ type Service struct {
 // New returns a Service that can write to directories.
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, wake: make(chan struct{}, 1), jobs: map[string]*job{}}
-	s.drivers = map[Kind]Driver{Directory: {s.openDirectory, readDirectory}}
+	s.drivers = map[Kind]Driver{Directory: {Open: s.openDirectory, OpenSource: readDirectory}}
 	return s
 }
 

@@ -162,7 +162,11 @@ func (s *Service) backUp(ctx context.Context, t Target, h *History) (err error) 
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, close()) }()
+	defer func(before History) {
+		if closeErr := close(); closeErr != nil { // an unplugged disk explains any error and missing object
+			err, h.DamagedObjects, h.DamagedAt, h.IsDamageLeft = errors.Join(closeErr, err), before.DamagedObjects, before.DamagedAt, before.IsDamageLeft
+		}
+	}(*h)
 	for round, total := 0, 0; ; round++ {
 		replaced, bad, err := s.commitAndVerify(ctx, t, target, keys.Keys, h)
 		if total += replaced + bad; replaced+bad > 0 {

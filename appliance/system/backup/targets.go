@@ -163,6 +163,11 @@ func (s *Service) Report(tr *i18n.Translator) (list []status.Backup) {
 		if j.writer != nil {
 			b.SentBytes = j.writer.Uploaded()
 		}
+		if state := s.drivers[t.Kind].DiskState; state != nil && t.Box == s.cfg.Box {
+			if b.DiskState = state(t); b.IsRunning && b.DiskState == status.DiskRemovable {
+				b.DiskState = status.DiskInUse
+			}
+		}
 		if t.Box != "" && !s.isActive(t.Box) {
 			setError(&b.BackupResult, s.refusal("box-left", t))
 		}

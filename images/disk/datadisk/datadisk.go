@@ -118,6 +118,9 @@ type Manager struct {
 	// it is nil, the partition is mounted for the duration of the call.
 	WithMountedPartition func(device string, findCandidate func(dir string)) error
 
+	// IsBackupDisk reports whether the disk with this kernel name receives backups. It may be nil.
+	IsBackupDisk func(name string) bool
+
 	Box            string // the ID of the box
 	TargetMountDir string // where a new disk is mounted; "" means [layout.NewDiskMountDir]
 	Logger         *slog.Logger
@@ -253,6 +256,8 @@ func (m *Manager) checkSuitable(d disk.Disk) (CandidateDisk, error) {
 		return CandidateDisk{}, newRefusal(CodeDataSizeUnknown, []any{"why", err}, "Cannot determine the size of this box's data (%v). Nothing was changed. Check the box's faults first.", err)
 	}
 	switch {
+	case m.IsBackupDisk != nil && m.IsBackupDisk(d.Name):
+		return CandidateDisk{}, newRefusal(CodeBackupDisk, []any{"disk", displayName(d)}, "%s (%s) holds a backup of your circle. Nothing was changed. Use another disk, or stop that backup first.", device, description)
 	case d.Kind == disk.SDCard || d.Kind == disk.USBStick || d.Kind == disk.EMMC || d.Kind == disk.OtherKind:
 		return CandidateDisk{}, newRefusal(CodeLowEndurance, []any{"disk", displayName(d)}, "%s (%s) isn’t likely to last longer than the SD card. Nothing was changed. Use an SSD or a hard drive.", device, description)
 	case d.ReadOnly || d.Wear.IsWornOut:
@@ -307,6 +312,7 @@ const (
 	CodeAlreadyAssigned       RefusalCode = "settled"    // the box is about to adopt a disk; key: disk
 	CodeDiskNotFound          RefusalCode = "missing"    // there is no such disk; key: device
 	CodeDiskInUse             RefusalCode = "in-use"     // the disk is in use; keys in the error's Details: disk, where
+	CodeBackupDisk            RefusalCode = "backup"     // the disk receives backups; key: disk
 	CodeDataSizeUnknown       RefusalCode = "uncounted"  // the size of the box's data is unknown; key: why
 	CodeLowEndurance          RefusalCode = "short"      // the disk does not last longer than an SD card; key: disk
 	CodeWornOut               RefusalCode = "worn"       // the disk is worn out or write-protected; key: disk

@@ -210,3 +210,17 @@ func snapshotDir(t *testing.T, dir string) map[string]string {
 	}
 	return all
 }
+
+func TestManager_RefusesBackupDisk(t *testing.T) {
+	root, name := piWithUnusedSSD(t)
+	isBackupDisk := func(other string) bool { return other == name }
+	b := &Manager{RootFS: root, DevDir: devDirWithBlankSSD(t), CardDataDir: t.TempDir(), StateDir: t.TempDir(), IsBackupDisk: isBackupDisk}
+	_, err := b.FormatAndAssign(t.Context(), "/dev/sdz", "SanDisk Extreme 55AE")
+	if got := refusalMessage(t, err); !strings.Contains(got, "holds a backup") || b.CandidateDisks() != nil {
+		t.Errorf("got %q and the candidates %v", got, b.CandidateDisks())
+	}
+	all, offered := flash.CardWriter{RootFS: root}.ListCards(), flash.CardWriter{RootFS: root, IsBackupDisk: isBackupDisk}.ListCards()
+	if len(offered) != len(all)-1 {
+		t.Errorf("of %v, %v can be flashed", all, offered)
+	}
+}

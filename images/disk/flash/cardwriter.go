@@ -3,6 +3,8 @@ package flash
 import (
 	"context"
 	"io/fs"
+	"path/filepath"
+	"slices"
 
 	"redhen/provision/bootconfig"
 )
@@ -12,10 +14,16 @@ import (
 type CardWriter struct {
 	RunningSystem RunningSystem
 	RootFS        fs.FS // rooted at /; provides information on disks and mounts
+	// IsBackupDisk reports whether the disk with this kernel name receives backups. It may be nil.
+	IsBackupDisk func(name string) bool
 }
 
 // ListCards returns the disks that could be flashed.
-func (w CardWriter) ListCards() []Target { return ListCards(w.RootFS) }
+func (w CardWriter) ListCards() []Target { return slices.DeleteFunc(ListCards(w.RootFS), w.hasBackup) }
+
+func (w CardWriter) hasBackup(t Target) bool {
+	return w.IsBackupDisk != nil && w.IsBackupDisk(filepath.Base(t.Path))
+}
 
 // CheckTarget checks that the device at path may be flashed. A device that does not look like an SD
 // card is accepted only if anyDisk is true. The error is a *[RefusedError].
@@ -26,6 +34,8 @@ func (w CardWriter) CheckTarget(path string, anyDisk bool) (Target, error) {
 		return t, err
 	case !t.IsDevice:
 		return t, newRefusal("%s is not an SD card. Nothing was changed. Specify the device of a card in this box's reader.", path)
+	case w.hasBackup(t):
+		return t, newRefusal("%s holds a backup of your circle. Nothing was changed. Use another card, or stop that backup first.", path)
 	case !t.LooksLikeSDCard && !anyDisk:
 		return t, newRefusal("%s does not look like an SD card: it is a %s. Nothing was changed. To use it anyway, allow any disk.", path, t.Description)
 	}

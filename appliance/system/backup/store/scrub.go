@@ -5,6 +5,7 @@ import (
 	"context"
 	"io/fs"
 	"slices"
+	"time"
 
 	"redhen/appliance/system/backup/format"
 )
@@ -27,8 +28,8 @@ func (d *Dir) scrub(ctx context.Context, atLeast int) error {
 	d.mu.Lock()
 	first, due := int(d.status.NextScrub), max(d.status.ScrubsDue, atLeast)
 	d.mu.Unlock()
-	done := 0
-	for err == nil && done < due {
+	done, deadline := 0, time.Now().Add(cmp.Or(d.cfg.MaxScrubTime, maxClock))
+	for err == nil && done < due && (done < max(atLeast, 1) || time.Now().Before(deadline)) {
 		if err = d.scrubPrefix(ctx, byte(first+done)); err == nil {
 			done++
 		}

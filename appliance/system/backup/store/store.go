@@ -51,6 +51,8 @@ type Config struct {
 	// IsOftenAway lets the whole time between two commits count for pruning, as a disk needs that is
 	// plugged in once a month. Otherwise at most three days count.
 	IsOftenAway bool
+	// MaxScrubTime makes [Dir.Maintain] leave the rest for its next call. 0 means no limit.
+	MaxScrubTime time.Duration
 	// Uptime returns the total running time of the box. Without it, only the running time of this
 	// process counts for pruning. Now is the wall clock, and defaults to time.Now.
 	Uptime func() time.Duration

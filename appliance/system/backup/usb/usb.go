@@ -63,9 +63,7 @@ type Hardware interface {
 type Disks struct {
 	hardware Hardware
 	turn     sync.Mutex // held while a disk is mounted, unmounted or erased
-
-	mu     sync.Mutex        // guards mounts for readers; writers hold turn too
-	mounts map[string]*mount // by Volume.Plug
+	mounts   sync.Map   // the *mount of each Volume.Plug; changed only with turn
 }
 
 // mount is shared by all users of a volume.
@@ -77,7 +75,7 @@ type mount struct {
 }
 
 // NewDisks returns the disks of a box.
-func NewDisks(h Hardware) *Disks { return &Disks{hardware: h, mounts: map[string]*mount{}} }
+func NewDisks(h Hardware) *Disks { return &Disks{hardware: h} }
 
 // Volumes returns the plugged-in volumes with their content. It changes nothing on them, but it
 // mounts each for a moment, so a page should not poll it often.
@@ -87,8 +85,8 @@ func (d *Disks) Volumes() []Volume {
 	all := d.hardware.List()
 	for i := range all {
 		v := &all[i]
-		if m := d.mounts[v.Plug]; m != nil {
-			v.inspect(m.dir)
+		if m, ok := d.mounts.Load(v.Plug); ok {
+			v.inspect(m.(*mount).dir)
 		} else if v.FileSystem == removable.NTFS {
 			if files, err := ntfs.Open(path.Join(deviceDir, v.DeviceName)); err == nil {
 				v.setFiles(files.ReadDir("."))
@@ -140,6 +138,7 @@ type Mounted struct {
 	// Close writes everything to the disk, and unmounts it unless it has other users. The error wraps
 	// [ErrUnplugged] if the disk has gone, which then also explains any earlier error.
 	Close func() error
+	plug  string
 }
 
 // Mount mounts the volume with the given ID.
@@ -147,7 +146,8 @@ func (d *Disks) Mount(id string, writable bool) (*Mounted, error) {
 	d.turn.Lock()
 	defer d.turn.Unlock()
 	v, err := d.find(func(v Volume) bool { return v.ID == id })
-	m := d.mounts[v.Plug]
+	shared, _ := d.mounts.Load(v.Plug)
+	m, _ := shared.(*mount)
 	switch {
 	case err != nil:
 	case writable && v.Disk.ReadOnly:
@@ -162,10 +162,9 @@ func (d *Disks) Mount(id string, writable bool) (*Mounted, error) {
 	if err != nil {
 		return nil, err
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.mounts[v.Plug], m.users = m, m.users+1
-	return &Mounted{m.dir, sync.OnceValue(func() error { return d.release(v, m) })}, nil
+	m.users++
+	d.mounts.Store(v.Plug, m)
+	return &Mounted{m.dir, sync.OnceValue(func() error { return d.release(v, m) }), v.Plug}, nil
 }
 
 func (d *Disks) mount(v Volume, writable bool) (m *mount, err error) {
@@ -184,9 +183,7 @@ func (d *Disks) release(v Volume, m *mount) (err error) {
 	defer d.turn.Unlock()
 	if m.users--; m.users == 0 {
 		err = m.unmount()
-		d.mu.Lock()
-		delete(d.mounts, v.Plug)
-		d.mu.Unlock()
+		d.mounts.Delete(v.Plug)
 	}
 	if !d.isPluggedIn(v) {
 		return ErrUnplugged

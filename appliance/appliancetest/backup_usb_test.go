@@ -1,0 +1,63 @@
+package appliancetest_test
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance"
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+	"redhen/appliance/system/backup"
+	"redhen/appliance/system/backup/store"
+	"redhen/appliance/system/backup/usb/usbtest"
+	"redhen/board/removable"
+	"redhen/provision/testtier"
+	"redhen/provision/testtier/testkit"
+)
+
+func TestBackupDisk_RunsAtEachPluggingIn(t *testing.T) {
+	testtier.LongOnly(t)
+	hardware, chosen, other := &usbtest.Hardware{}, t.TempDir(), t.TempDir()
+	cfg := appliancetest.Config{ModifyConfig: func(_ *appliancetest.Box, c *appliance.Config) { c.USBHardware = hardware }}
+	synctest.Test(t, func(t *testing.T) {
+		w := appliancetest.New(t, cfg)
+		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
+		hardware.PlugIn("Other", removable.ExFAT, other)
+		hardware.PlugIn("Chosen", removable.ExFAT, chosen)
+		target := testkit.Value(mill.Backups().Add(t.Context(), backup.Target{Kind: backup.Disk, Name: "Chosen", VolumeID: "Chosen"}))
+		report := func() status.Backup { return mill.Backups().Report(i18n.English())[0] }
+		waitFor := func(state status.DiskState, snapshots int) {
+			t.Helper()
+			w.WaitUntil(string(state), 2*time.Minute, func() bool { return report().DiskState == state })
+			if headers, _ := filepath.Glob(chosen + "/redhen-backup/*/snapshots/*"); len(headers) != snapshots || report().ErrorCode != "" {
+				t.Fatalf("%s with %d backups, want %d: %+v", state, len(headers), snapshots, report())
+			}
+		}
+		waitFor(status.DiskRemovable, 1)
+		if text := report().Description; !strings.Contains(text, i18n.English().Translate("backup.state.removable")) {
+			t.Errorf("the status is %q", text)
+		}
+
+		hardware.Unplug(chosen)
+		waitFor(status.DiskUnplugged, 1)
+		photo := oneChunkFile()
+		mill.MustWrite("anna", "/photo", photo)
+		hardware.PlugIn("Chosen", removable.ExFAT, chosen)
+		waitFor(status.DiskRemovable, 2)
+		code := testkit.Value(mill.Backups().Code(""))
+		backupDirectory{t, store.Find(chosen)[0], code.String()}.wantFiles(photo)
+
+		mill.Stop()
+		mill.Start()
+		waitFor(status.DiskRemovable, 3)
+		time.Sleep(time.Minute)
+		waitFor(status.DiskRemovable, 3)
+		if list := testkit.Value(mill.Backups().Snapshots(t.Context(), target.ID)); len(list) != 3 || store.Find(other) != nil {
+			t.Errorf("%d backups are listed, and the other disk has %q", len(list), store.Find(other))
+		}
+	})
+}
