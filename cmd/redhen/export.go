@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"path"
@@ -78,12 +79,18 @@ func (a *app) exportCommand() *cobra.Command {
 	return cmd
 }
 
+// treeReader reads the tree of an export. [api.TreeClient] implements it.
+type treeReader interface {
+	List(ctx context.Context, path string) ([]api.FileEntry, error)
+	Download(ctx context.Context, path string, sidecar bool, w io.Writer) error
+}
+
 // spaceExporter writes one space into one local directory. It never writes outside that directory,
 // whatever the file names are.
 type spaceExporter struct {
 	client                                 *api.Client
 	spaceName                              string
-	tree                                   api.TreeClient
+	tree                                   treeReader
 	root                                   *os.Root
 	numFiles, numFolders                   int
 	retrier                                zipstream.Retrier
@@ -134,6 +141,11 @@ func (e *spaceExporter) exportAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	return e.exportTopLevel(ctx, list)
+}
+
+// exportTopLevel exports the entries of the tree's root, and everything below them.
+func (e *spaceExporter) exportTopLevel(ctx context.Context, list []api.FileEntry) error {
 	top := &exportDir{path: "."}
 	e.exportEntries(ctx, list, top)
 	for len(e.tooDeepFolders) > 0 {

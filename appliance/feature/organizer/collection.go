@@ -159,15 +159,20 @@ func (o *Organizer) Collections(ctx context.Context, files *space.FS, kind Colle
 
 // ListCollections is like [Organizer.Collections], but never creates the default collection.
 func (o *Organizer) ListCollections(ctx context.Context, files *space.FS, kind CollectionKind) ([]Collection, error) {
-	var own []Collection
+	own, err := OwnCollections(ctx, files, kind)
+	if err != nil {
+		return nil, err
+	}
+	return o.appendShared(ctx, own, files, kind)
+}
+
+// OwnCollections is like [Organizer.ListCollections], without those that other users share.
+func OwnCollections(ctx context.Context, files *space.FS, kind CollectionKind) (own []Collection, _ error) {
 	home, err := findCollectionsFolder(ctx, files, kind)
 	if err == nil {
 		own, err = listCollections(ctx, files, kind, home.Path)
 	}
-	if ignoreError(err, space.ErrNotFound) != nil {
-		return nil, err
-	}
-	return o.appendShared(ctx, own, files, kind)
+	return own, ignoreError(err, space.ErrNotFound)
 }
 
 // findCollectionsFolder is like [Organizer.EnsureCollectionsFolder], but returns

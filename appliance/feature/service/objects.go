@@ -13,17 +13,29 @@ import (
 	"redhen/appliance/feature/service/objects"
 	"redhen/appliance/feature/spaceprovider"
 	"redhen/appliance/files/space"
+	"redhen/provision/ident"
 	"redhen/provision/sleep"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/storage/manifest"
 )
 
 // metaKey names the catalog metadata that holds [objects.Entry.Meta].
 const metaKey = "meta"
 
+// ObjectSpace is the space of a service. [raftnode.Space] implements it.
+type ObjectSpace interface {
+	GetObject(ctx context.Context, name string, c raftnode.Consistency) (catalog.Object, error)
+	ListObjects(ctx context.Context, q catalog.ObjectQuery, c raftnode.Consistency) (catalog.ObjectPage, error)
+	Open(ctx context.Context, c manifest.Content) *manifest.Reader
+	UploadObject(ctx context.Context, r io.Reader, size int64) (manifest.Content, error)
+	WriteObjects(ctx context.Context, author ident.AccountID, w raftnode.ObjectWrite) (catalog.Object, error)
+	Barrier(ctx context.Context) error
+}
+
 // Objects returns the store for the images and snapshots of the service whose space is given. It
 // works at every box, also one without a replica. [space.ExplainErrorIn] explains its errors.
-func Objects(sp *raftnode.Space) objects.Store {
+func Objects(sp ObjectSpace) objects.Store {
 	return spaceStore{space: sp, prefix: catalog.ProgramPrefix}
 }
 
@@ -35,7 +47,7 @@ type SetAsideData struct {
 }
 
 // ListSetAsideData returns the data that merges have set aside in the space of a service.
-func ListSetAsideData(ctx context.Context, sp *raftnode.Space) (list []SetAsideData, _ error) {
+func ListSetAsideData(ctx context.Context, sp ObjectSpace) (list []SetAsideData, _ error) {
 	houses, err := sp.ListObjects(ctx, catalog.ObjectQuery{Prefix: catalog.ProgramAsidePrefix, Delimiter: "/"}, raftnode.LocalRead)
 	for _, house := range houses.CommonPrefixes {
 		dates, dateErr := sp.ListObjects(ctx, catalog.ObjectQuery{Prefix: house, Delimiter: "/"}, raftnode.LocalRead)
@@ -49,7 +61,7 @@ func ListSetAsideData(ctx context.Context, sp *raftnode.Space) (list []SetAsideD
 
 // spaceStore implements [objects.Store] with the objects whose catalog names have a prefix.
 type spaceStore struct {
-	space  *raftnode.Space
+	space  ObjectSpace
 	prefix string
 	fence  []catalog.ObjectCondition
 }

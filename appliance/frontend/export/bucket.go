@@ -11,14 +11,30 @@ import (
 	"redhen/appliance/feature/bucket"
 	"redhen/appliance/feature/spaceprovider"
 	"redhen/appliance/files/space"
+	"redhen/appliance/i18n"
 	"redhen/raftnode/fsm/catalog"
 )
+
+// objectSource reads the objects of buckets. [bucket.Buckets] and [Backup] implement it.
+type objectSource interface {
+	ListObjects(ctx context.Context, in bucket.Bucket, q catalog.ObjectQuery) (catalog.ObjectPage, error)
+	OpenObject(ctx context.Context, in bucket.Bucket, name string) (catalog.Object, io.ReadSeekCloser, error)
+}
+
+// bucketParts returns the objects of a bucket, their metadata, and the objects that were set aside.
+func bucketParts(tr *i18n.Translator, source objectSource, b bucket.Bucket) []part {
+	current := bucketTree{source, b, catalog.ObjectPrefix}
+	return []part{
+		treePart(b.Name, current), {name: b.Name + " (metadata).jsonl", open: current.openMetadata},
+		optionalPart(tr.Translate("export.aside", "name", b.Name), bucketTree{source, b, catalog.SetAsidePrefix}),
+	}
+}
 
 // bucketTree presents a bucket as a tree. The path of an object is a slash followed by its key, and
 // the path of a folder ends with a slash. These paths are not cleaned, because "a//b" and "a/../b"
 // are valid keys.
 type bucketTree struct {
-	buckets bucket.Buckets
+	buckets objectSource
 	bucket  bucket.Bucket
 	prefix  string // [catalog.ObjectPrefix] or [catalog.SetAsidePrefix]
 }

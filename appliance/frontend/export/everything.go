@@ -150,10 +150,7 @@ func (p person) buckets(ofServices bool) folder {
 		list, err := p.Buckets.List(p.user)
 		for _, b := range list {
 			if b.IsService == ofServices && b.DeletedAt.IsZero() {
-				current := bucketTree{p.Buckets, b, catalog.ObjectPrefix}
-				parts = append(parts, treePart(b.Name, current),
-					part{name: b.Name + " (metadata).jsonl", open: current.openMetadata},
-					optionalPart(p.tr.Translate("export.aside", "name", b.Name), bucketTree{p.Buckets, b, catalog.SetAsidePrefix}))
+				parts = append(parts, bucketParts(p.tr, p.Buckets, b)...)
 				if program, isHosted := p.Programs.tree(b.Name); isHosted {
 					parts = append(parts, treePart(p.tr.Translate("export.program", "name", b.Name), program))
 				}
@@ -165,26 +162,30 @@ func (p person) buckets(ofServices bool) folder {
 
 // collections returns the folder with one file for each calendar or address book.
 func (p person) collections(kind organizer.CollectionKind) folder {
-	return func(ctx context.Context) (parts []part, _ error) {
+	return func(ctx context.Context) ([]part, error) {
 		files, err := p.ownFiles()
 		if err != nil {
 			return nil, err
 		}
 		list, err := p.Organizer.ListCollections(ctx, files, kind)
-		for _, c := range list {
-			parts = append(parts, part{name: c.Title + kind.FileExtension(), open: func(ctx context.Context) (io.ReadCloser, int64, error) {
-				return p.openCollection(ctx, c)
-			}})
-		}
-		return parts, err
+		return p.collectionParts(list, kind), err
 	}
 }
 
-func (p person) openCollection(ctx context.Context, c organizer.Collection) (io.ReadCloser, int64, error) {
+func (s Source) collectionParts(list []organizer.Collection, kind organizer.CollectionKind) (parts []part) {
+	for _, c := range list {
+		parts = append(parts, part{name: c.Title + kind.FileExtension(), open: func(ctx context.Context) (io.ReadCloser, int64, error) {
+			return s.openCollection(ctx, c)
+		}})
+	}
+	return parts
+}
+
+func (s Source) openCollection(ctx context.Context, c organizer.Collection) (io.ReadCloser, int64, error) {
 	if c.IsUnavailable {
 		return nil, 0, space.ErrUnreachable
 	}
-	e, err := p.Organizer.NewExport(ctx, c)
+	e, err := s.Organizer.NewExport(ctx, c)
 	if err != nil {
 		return nil, 0, err
 	}

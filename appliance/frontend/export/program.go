@@ -33,6 +33,7 @@ type Programs struct {
 type programTree struct {
 	Programs
 	service service.Service
+	space   service.ObjectSpace
 }
 
 // tree returns the tree of a service's program, or false if the boxes do not run the service.
@@ -41,13 +42,16 @@ func (p Programs) tree(name string) (programTree, bool) {
 		return programTree{}, false
 	}
 	s, err := p.Services.ByName(name)
-	return programTree{p, s}, err == nil && s.IsHosted()
+	if err != nil || !s.IsHosted() {
+		return programTree{}, false
+	}
+	return programTree{p, s, p.Space(s.ID)}, true
 }
 
 // stores returns the current data, which has no name, followed by the data that was set aside.
 func (t programTree) stores(ctx context.Context) ([]service.SetAsideData, error) {
-	aside, err := service.ListSetAsideData(ctx, t.Space(t.service.ID))
-	return slices.Insert(aside, 0, service.SetAsideData{Store: service.Objects(t.Space(t.service.ID))}), err
+	aside, err := service.ListSetAsideData(ctx, t.space)
+	return slices.Insert(aside, 0, service.SetAsideData{Store: service.Objects(t.space)}), err
 }
 
 // List implements [Tree].
@@ -74,7 +78,7 @@ func (t programTree) Open(ctx context.Context, path string, _ bool) (io.ReadClos
 		return openBytes(describeProgram(t.service))
 	case "image":
 		return openStream(ctx, func(ctx context.Context, w io.Writer) error {
-			return image.WriteArchive(ctx, service.Objects(t.Space(t.service.ID)), rest, w)
+			return image.WriteArchive(ctx, service.Objects(t.space), rest, w)
 		})
 	case "data":
 		number, name, _ := strings.Cut(rest, "/")

@@ -37,13 +37,13 @@ func (s Files) Operations() []Operation {
 	return []Operation{
 		bind(api.ListSpaces, s.listSpaces),
 		bind(api.ListSpaceFiles, opened(ofSpace, func(ctx context.Context, t export.Tree, in api.SpaceFileRequest) ([]api.FileEntry, error) {
-			return listFiles(ctx, t, in.FileQuery)
+			return ListFiles(ctx, t, in.FileQuery)
 		})),
 		bindRaw(api.ReadSpaceFile, opened(ofSpace, func(ctx context.Context, t export.Tree, in api.SpaceFileRequest) (http.Handler, error) {
 			return s.readFile(ctx, t, in.FileQuery)
 		})),
 		bind(api.ListAccountFiles, opened(ofAccount, func(ctx context.Context, t export.Tree, in api.AccountFileRequest) ([]api.FileEntry, error) {
-			return listFiles(ctx, t, in.FileQuery)
+			return ListFiles(ctx, t, in.FileQuery)
 		})),
 		bindRaw(api.ReadAccountFile, opened(ofAccount, func(ctx context.Context, t export.Tree, in api.AccountFileRequest) (http.Handler, error) {
 			return s.readFile(ctx, t, in.FileQuery)
@@ -117,7 +117,8 @@ func (s Files) accountTree(_ context.Context, by api.Caller, login string) (expo
 	return s.Export.Everything(by.Translator, user.ID), err
 }
 
-func listFiles(ctx context.Context, tree export.Tree, q api.FileQuery) ([]api.FileEntry, error) {
+// ListFiles lists one page of a folder of a tree.
+func ListFiles(ctx context.Context, tree export.Tree, q api.FileQuery) ([]api.FileEntry, error) {
 	entries, err := tree.List(contextForFileReads(ctx, q), cmp.Or(q.Path, "/"), q.After)
 	list := []api.FileEntry{}
 	for _, e := range entries {
