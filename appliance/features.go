@@ -46,6 +46,7 @@ func (a *Appliance) openFeatures() {
 		a.encryptionFeature,
 		a.backupFeature,
 		a.backupDisksFeature,
+		a.backupFetchFeature,
 		a.evictionFeature,
 	} {
 		f := open()

@@ -22,6 +22,7 @@ func (a *app) backupCommand() *cobra.Command {
 		a.backupAddCommand(),
 		a.backupRunCommand(),
 		a.backupListCommand(),
+		a.backupFetchCommand(),
 		a.backupCodeCommand(),
 		a.backupPruneCommand(),
 		a.backupRemoveCommand(),

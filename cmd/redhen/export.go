@@ -61,7 +61,7 @@ func (a *app) exportCommand() *cobra.Command {
 			if err := cmd.Context().Err(); err != nil {
 				return err
 			}
-			text := e.summary(args[1])
+			text := e.summary(args[1], "the circle's files are unchanged. Keep this export, and export again later to another folder.")
 			if hasStaticSite && len(e.missingReportLines) == 0 {
 				text += fmt.Sprintf("\nTo view the site without redhen, open %s. To restore the site, publish this folder again.", filepath.Join(args[1], draft.ExportStartPage))
 			}
@@ -307,15 +307,15 @@ func (e *spaceExporter) recordMissing(f api.FileEntry, err error) {
 	e.missingReportLines = append(e.missingReportLines, name+": "+reason)
 }
 
-// summary describes what was written. The entries that are missing come last.
-func (e *spaceExporter) summary(dir string) string {
+// summary describes what was written. The entries that are missing come last, followed by advice.
+func (e *spaceExporter) summary(dir, advice string) string {
 	text := fmt.Sprintf("Exported %s in %s to %s.", pluralize(e.numFiles, "file"), pluralize(e.numFolders, "folder"), dir)
 	if len(e.renamedReportLines) > 0 {
 		text += "\nRenamed because the original name cannot be used here:\n  " + strings.Join(e.renamedReportLines, "\n  ")
 	}
 	if len(e.missingReportLines) > 0 {
-		text += fmt.Sprintf("\nMissing:\n  %s\nThe export is incomplete: %d missing, listed above. The exported files are intact, and the circle's files are unchanged. Keep this export, and export again later to another folder.",
-			strings.Join(e.missingReportLines, "\n  "), len(e.missingReportLines))
+		text += fmt.Sprintf("\nMissing:\n  %s\nThe export is incomplete: %d missing, listed above. The exported files are intact, and %s",
+			strings.Join(e.missingReportLines, "\n  "), len(e.missingReportLines), advice)
 	}
 	return text
 }

@@ -73,8 +73,8 @@ func TestExport_WritesEveryObjectOfABucket(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer e.root.Close()
-	if err := e.exportAll(t.Context()); err != nil || e.numFiles != len(keys) || strings.Contains(e.summary(""), "/data") {
-		t.Fatalf("%s, %v", e.summary(""), err)
+	if err := e.exportAll(t.Context()); err != nil || e.numFiles != len(keys) || strings.Contains(e.summary("", ""), "/data") {
+		t.Fatalf("%s, %v", e.summary("", ""), err)
 	}
 	pathByKey := map[string]string{}
 	err = fs.WalkDir(e.root.FS(), ".", func(path string, _ fs.DirEntry, err error) error {

@@ -48,7 +48,7 @@ func TestExport_ContinuesAfterErrorsAndLeavesNoTempFile(t *testing.T) {
 		}
 		defer e.root.Close()
 		err = e.exportAll(t.Context())
-		if summary := e.summary(out); err != nil || !strings.Contains(summary, "/half: ") || !strings.Contains(summary, "/folder/ and its contents: ") {
+		if summary := e.summary(out, ""); err != nil || !strings.Contains(summary, "/half: ") || !strings.Contains(summary, "/folder/ and its contents: ") {
 			t.Errorf("%s, %v", summary, err)
 		}
 	})

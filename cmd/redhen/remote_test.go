@@ -30,7 +30,7 @@ var remoteCommandLines = []string{
 	"domain", "domain test", "domain set hens.example.org", "domain relay LINK", "domain leave x", "domain end x",
 	"domain ct-search off", "domain remove", "domain home-only on", "domain visitors on",
 	"import .", "export anna out", "rewind anna", "site",
-	"backup add --dir /mnt/b", "backup run", "backup list", "backup code", "backup prune b", "backup remove b",
+	"backup add --dir /mnt/b", "backup run", "backup list", "backup code", "backup prune b", "backup remove b", "backup fetch anna x",
 	"bucket create b", "bucket list", "bucket key b", "bucket keys", "bucket revoke k", "bucket member b mia read",
 	"bucket public b on", "bucket cors b off", "bucket protect b on", "bucket rollback b 2h", "bucket purge-history b", "bucket remove b", "bucket restore b",
 	"service list", "service create s", "service set s --audience circle", "service token s", "service move s",

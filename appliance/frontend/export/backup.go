@@ -2,10 +2,8 @@ package export
 
 import (
 	"context"
-	"errors"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 
@@ -29,9 +27,9 @@ type Backup struct {
 	Accounts []circlestate.Account
 	Spaces   []circlestate.Space
 
-	reader  *format.Reader
-	index   format.Index
-	tempDir string
+	reader   *format.Reader
+	index    format.Index
+	tempPath string
 
 	mu     sync.Mutex
 	state  *kv.Store // nil if none is open
@@ -39,15 +37,13 @@ type Backup struct {
 	err    error // why stream did not open
 }
 
-// OpenBackup opens a snapshot. Until Close, it keeps decrypted data in a new folder inside dir.
-func OpenBackup(ctx context.Context, source format.Source, s format.Snapshot, dir string) (_ *Backup, err error) {
+// OpenBackup opens a snapshot. Until Close, it keeps decrypted data in a file at tempPath.
+func OpenBackup(ctx context.Context, source format.Source, s format.Snapshot, tempPath string) (_ *Backup, err error) {
 	if s.FormatLevel > catalog.LatestFormatLevel {
 		return nil, format.ErrTooNew
 	}
-	b := &Backup{reader: format.NewReader(source, s.Keys)}
+	b := &Backup{reader: format.NewReader(source, s.Keys), tempPath: tempPath}
 	if b.index, err = b.reader.Index(ctx, s); err != nil {
-		return nil, err
-	} else if b.tempDir, err = os.MkdirTemp(dir, "unfinished-"); err != nil {
 		return nil, err
 	}
 	err = b.view(ctx, b.index.Circle, func(r kv.Reader) {
@@ -55,17 +51,17 @@ func OpenBackup(ctx context.Context, source format.Source, s format.Snapshot, di
 		b.Accounts, b.Spaces = v.Accounts(), v.Spaces()
 	})
 	if err != nil {
-		return nil, errors.Join(err, b.Close())
+		b.Close()
+		return nil, err
 	}
 	return b, nil
 }
 
-// Close removes the temporary files.
-func (b *Backup) Close() error {
+// Close removes the temporary file.
+func (b *Backup) Close() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.closeState()
-	return os.RemoveAll(b.tempDir)
 }
 
 func (b *Backup) closeState() {
@@ -73,7 +69,7 @@ func (b *Backup) closeState() {
 		b.state.Close() // nothing in it is needed any more
 	}
 	b.state = nil
-	os.RemoveAll(filepath.Join(b.tempDir, "state"))
+	os.Remove(b.tempPath)
 }
 
 // view calls fn with a state, which it downloads unless the previous call had the same one.
@@ -82,10 +78,8 @@ func (b *Backup) view(ctx context.Context, stream format.Stream, fn func(kv.Read
 	defer b.mu.Unlock()
 	if !slices.Equal(stream, b.stream) || b.state == nil && !format.IsLost(b.err) {
 		b.closeState()
-		b.stream, b.err = stream, os.Mkdir(filepath.Join(b.tempDir, "state"), 0o700)
-		if b.err == nil {
-			b.state, b.err = rebuild.OpenState(ctx, b.reader, stream, filepath.Join(b.tempDir, "state", "db"))
-		}
+		b.stream = stream
+		b.state, b.err = rebuild.OpenState(ctx, b.reader, stream, b.tempPath)
 	}
 	if b.err != nil {
 		return b.err

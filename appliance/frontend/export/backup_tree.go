@@ -3,6 +3,7 @@ package export
 import (
 	"cmp"
 	"context"
+	"path/filepath"
 
 	"redhen/appliance/feature/bucket"
 	"redhen/appliance/feature/organizer"
@@ -40,7 +41,7 @@ func (b *Backup) userFolder(tr *i18n.Translator, user circlestate.Account) folde
 		case sp.IsService():
 			services = append(services, bucketParts(tr, b, bucket.Bucket{ID: sp.ID, Name: sp.Name})...)
 			if sp.Program() != nil {
-				programs := Programs{TempDir: b.tempDir, HasRoom: func(int64) bool { return true }}
+				programs := Programs{TempDir: filepath.Dir(b.tempPath), HasRoom: func(int64) bool { return true }}
 				program := programTree{programs, service.Service{Service: *sp.Site.Service}, backupSpace{backup: b, id: sp.ID}}
 				services = append(services, treePart(tr.Translate("export.program", "name", sp.Name), program))
 			}

@@ -1,0 +1,23 @@
+package appliance
+
+import (
+	"path/filepath"
+
+	"redhen/appliance/frontend/api/ops"
+	"redhen/appliance/frontend/export"
+	"redhen/appliance/frontend/web/user/fetchui"
+	"redhen/provision/ident"
+	"redhen/provision/statedir"
+)
+
+// backupFetchFeature gets folders back from encrypted backups.
+func (a *Appliance) backupFetchFeature() feature {
+	// The name is that of a snapshot of a state, which the next start removes.
+	tempPath := filepath.Join(a.dataPath, statedir.ShardsDir, ident.CircleShard.String()+statedir.SuffixDB+statedir.SuffixSnapshot+"fetch")
+	fetcher := export.NewFetcher(a.backups, &a.spaceProvider, tempPath)
+	return feature{
+		operations: ops.BackupFetches{Circle: a.circle, Fetcher: fetcher, Audit: a.auditLog}.Operations(),
+		pages:      a.pagesWithKey(fetchui.Pages{HasBackups: fetcher.HasBackups, LocalTime: a.localTime}),
+		services:   []service{{name: "backup fetches", run: fetcher.Run}},
+	}
+}

@@ -1,0 +1,50 @@
+package ops
+
+import (
+	"context"
+	"time"
+
+	"redhen/appliance/account/audit"
+	"redhen/appliance/circle"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/export"
+	"redhen/appliance/i18n/usererror"
+)
+
+// BackupFetches gets folders back from encrypted backups.
+type BackupFetches struct {
+	Circle  *circle.Circle
+	Fetcher *export.Fetcher
+	Audit   *audit.Log
+}
+
+// Operations returns the operations of this family.
+func (s BackupFetches) Operations() []Operation {
+	return []Operation{bindAction(api.StartBackupFetch, s.start), bind(api.GetBackupFetch, s.get)}
+}
+
+func (s BackupFetches) start(_ context.Context, by api.Caller, in api.BackupFetchRequest) error {
+	user, err := s.Circle.Account(in.As)
+	if err != nil {
+		return err
+	}
+	if in.Before.IsZero() {
+		in.Before = time.Now().Add(time.Hour) // the box that made the backup has another clock
+	}
+	err = s.Fetcher.Start(export.FetchRequest{User: user.ID, Path: in.Path, Before: in.Before, Translator: by.Translator})
+	auditFor(s.Audit, by, user.ID).RecordCommand(err, user.ID, audit.FilesRead, "") // an error may list names
+	return err
+}
+
+func (s BackupFetches) get(_ context.Context, by api.Caller, in api.BackupFetchRequest) (api.BackupFetch, error) {
+	user, err := s.Circle.Account(in.As)
+	f := s.Fetcher.State(user.ID)
+	out := api.BackupFetch{IsRunning: f.IsRunning, BackupTime: f.BackupTime, Folder: f.Folder, Files: f.Files, MissingCount: f.MissingCount, Missing: f.Missing}
+	if e := usererror.From(f.Err); e != nil {
+		out.Failure = e.Translate(by.Translator)
+	} else if f.Err != nil {
+		out.Failure = space.ExplainErrorIn(by.Translator, f.Err).String()
+	}
+	return out, err
+}

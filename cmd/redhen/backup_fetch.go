@@ -1,0 +1,65 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"redhen/appliance/account"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n/userinput"
+	"redhen/provision/sleep"
+)
+
+func (a *app) backupFetchCommand() *cobra.Command {
+	var date string
+	cmd := &cobra.Command{
+		Use: "fetch LOGIN PATH", Short: "Copy a folder, file or album from a backup into a new folder in its owner's files", Args: cobra.ExactArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			r := api.BackupFetchRequest{As: account.NormalizeLoginName(args[0]), Path: args[1]}
+			if r.Before = time.Now().Add(time.Hour); date != "" { // the box that made the backup has another clock
+				if r.Before, err = endOfDay(date); err != nil {
+					return err
+				}
+			}
+			f, err := api.BackupFetch{IsRunning: true}, api.StartBackupFetch.Run(cmd.Context(), a.apiClient(), r)
+			for err == nil && f.IsRunning {
+				if err = sleep.For(cmd.Context(), 200*time.Millisecond); err == nil {
+					f, err = api.GetBackupFetch.Call(cmd.Context(), a.apiClient(), api.BackupFetchRequest{As: r.As})
+				}
+			}
+			if err != nil {
+				return err
+			}
+			return a.printBackupFetch(f)
+		},
+	}
+	cmd.Flags().StringVar(&date, "date", "", "use the last backup up to this day (default: the newest)")
+	return cmd
+}
+
+func (a *app) printBackupFetch(f api.BackupFetch) error {
+	text := fmt.Sprintf("Copied %s from the backup of %s to %s.", pluralize(f.Files, "file"), f.BackupTime.Local().Format("2006-01-02 15:04"), f.Folder)
+	switch {
+	case f.Failure != "":
+		return &api.Error{Code: "backup-fetch", Message: f.Failure}
+	case f.Folder == "":
+		return errors.New("the box restarted; repeat the command to copy the rest")
+	case f.MissingCount > 0:
+		return &api.Error{Code: "backup-fetch", Message: fmt.Sprintf("%s\nDamaged or missing in this backup (%d):\n  %s", text, f.MissingCount, strings.Join(f.Missing, "\n  "))}
+	}
+	return a.printResult(f, func(w io.Writer) { fmt.Fprintln(w, text) })
+}
+
+// endOfDay returns the end of a typed day in this computer's time zone.
+func endOfDay(typed string) (time.Time, error) {
+	day, ok := userinput.Date(typed)
+	if !ok {
+		return day, &usageError{fmt.Errorf("--date %q is not a day such as 2026-12-28", typed)}
+	}
+	return time.Date(day.Year(), day.Month(), day.Day()+1, 0, 0, 0, 0, time.Local), nil
+}
