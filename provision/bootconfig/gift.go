@@ -34,12 +34,13 @@ const giftHintPrefix = "#+"
 type GiftHints struct {
 	RecipientName  string   // the recipient's name as the giver typed it; satisfies roster.ValidatePersonName
 	KeeperShare    int      // percentage of the disk to reserve for the recipient; zero if the giver chose none
+	PartnerTicket  Secret   // for a gift that creates its own circle and becomes the giver's backup partner
 	InviterAddress string   // HOST:PORT of the box that issued the ticket
 	DirectoryNodes []string // nodes of the public directories that have answered the giver's box
 }
 
 func (h GiftHints) equal(o GiftHints) bool {
-	return h.RecipientName == o.RecipientName && h.KeeperShare == o.KeeperShare && h.InviterAddress == o.InviterAddress && slices.Equal(h.DirectoryNodes, o.DirectoryNodes)
+	return h.RecipientName == o.RecipientName && h.KeeperShare == o.KeeperShare && h.PartnerTicket == o.PartnerTicket && h.InviterAddress == o.InviterAddress && slices.Equal(h.DirectoryNodes, o.DirectoryNodes)
 }
 
 // WithoutRoutes returns h without the hints that are needed only to find the giver's box.
@@ -59,6 +60,8 @@ func (h *GiftHints) set(key, value string) {
 		if n, err := strconv.Atoi(value); err == nil && n >= MinKeeperShare && n <= MaxKeeperShare {
 			h.KeeperShare = n
 		}
+	case key == "partner_ticket" && isAddress && len(value) <= maxTextLen:
+		h.PartnerTicket = Secret(value)
 	case key == "inviter_address" && isAddress && len(value) <= maxTextLen+len(":65535"):
 		h.InviterAddress = value
 	case key == "directory_node" && isAddress && len(value) <= maxDirectoryNodeLen && len(h.DirectoryNodes) < MaxDirectoryNodes:
@@ -96,6 +99,7 @@ func (h GiftHints) encode() []byte {
 	}
 	write("recipient", h.RecipientName)
 	write("keeper_share", strconv.Itoa(h.KeeperShare))
+	write("partner_ticket", string(h.PartnerTicket))
 	write("inviter_address", h.InviterAddress)
 	for _, node := range h.DirectoryNodes {
 		write("directory_node", node)

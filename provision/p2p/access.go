@@ -38,6 +38,7 @@ type accessPolicy struct {
 	onRejected                 func(ident.BoxID)                            // called for each refused inbound peer
 	handlersReady              atomic.Bool                                  // true once the stream handlers are installed
 	dials                      dialGate
+	isBackupHost               bool // its members must not reach each other
 
 	mu                   sync.Mutex
 	members              map[ident.BoxID]bool
@@ -92,6 +93,9 @@ func (a *accessPolicy) isPairingWindowOpen() bool {
 // pairing (joining the circle). An unknown peer may then want to connect to this box, or to use it
 // as a relay.
 func (a *accessPolicy) isAnyPairingWindowOpen() bool {
+	if a.isBackupHost {
+		return false // a partner's address record must not let strangers in
+	}
 	a.mu.Lock()
 	now := time.Now()
 	open := now.Before(a.pairingUntil)
@@ -185,7 +189,7 @@ func (a *accessPolicy) InterceptUpgraded(network.Conn) (bool, control.Disconnect
 // AllowReserve allows members of the circle to make relay reservations on this host. If this host
 // is a standalone relay server, it allows the boxes of the circles that it serves.
 func (a *accessPolicy) AllowReserve(p peer.ID, _ ma.Multiaddr) bool {
-	return !a.isSimulatingOutage() && (a.isLinkPeer(toBoxID(p)) || a.relayTenants.MayUseRelay(toBoxID(p)))
+	return !a.isSimulatingOutage() && !a.isBackupHost && (a.isLinkPeer(toBoxID(p)) || a.relayTenants.MayUseRelay(toBoxID(p)))
 }
 
 // AllowConnect allows relayed connections between members, and from unknown peers to a member that
@@ -194,7 +198,7 @@ func (a *accessPolicy) AllowReserve(p peer.ID, _ ma.Multiaddr) bool {
 // serves.
 func (a *accessPolicy) AllowConnect(src peer.ID, _ ma.Multiaddr, dest peer.ID) bool {
 	s, d := toBoxID(src), toBoxID(dest)
-	return !a.isSimulatingOutage() && (a.isLinkPeer(d) && (a.isLinkPeer(s) || a.hasMemberOpenPairingWindow(d, time.Now())) || a.relayTenants.AllowCircuit(s, d, time.Now()))
+	return !a.isSimulatingOutage() && !a.isBackupHost && (a.isLinkPeer(d) && (a.isLinkPeer(s) || a.hasMemberOpenPairingWindow(d, time.Now())) || a.relayTenants.AllowCircuit(s, d, time.Now()))
 }
 
 // setMembers replaces the set of members and returns the boxes that were removed and added.

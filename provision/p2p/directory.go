@@ -58,6 +58,7 @@ type directoryState struct {
 	isAllowed           bool // see [Host.SetDHTFallback]
 	options             DirectoryOptions
 	optionsVersion      int // grows with each change of options
+	parentVersion       int // on a backup host, the optionsVersion that it last copied
 	health              map[Directory]directoryHealth
 	isInUse             map[Directory]bool
 	pairingTargets      map[ident.BoxID][32]byte // the proof key for each inviter that this box wants to reach

@@ -28,7 +28,11 @@ func (h *Host) gossipAddrRecords(ctx context.Context, l *memberLink, c network.C
 	if l.gossipConn != c {
 		l.gossipConn, l.sentRecordSeqs, l.lastGossipAt = c, nil, time.Time{}
 	}
-	records, next := h.addrBook.UnsentRecords(l.sentRecordSeqs)
+	var only []ident.BoxID
+	if h.isBackupHost() {
+		only = []ident.BoxID{h.self, l.box}
+	}
+	records, next := h.addrBook.UnsentRecords(l.sentRecordSeqs, only...)
 	if len(records) == 0 {
 		return linkCheckInterval
 	}

@@ -89,7 +89,7 @@ func (h *Host) watchConnections(ctx context.Context, wg *sync.WaitGroup) {
 // newConn. The member must have lost them, or it would not have dialled. They have to be closed
 // because no new hole punch is attempted while they remain open.
 func (h *Host) closeSupersededConns(newConn network.Conn) {
-	if newConn.Stat().Direction != network.DirInbound || !h.accessPolicy.isLinkPeer(toBoxID(newConn.RemotePeer())) {
+	if newConn.Stat().Direction != network.DirInbound || !h.accessPolicy.isLinkPeer(toBoxID(newConn.RemotePeer())) || h.isBackupHost() {
 		return
 	}
 	for _, c := range h.libp2pHost.Network().ConnsToPeer(newConn.RemotePeer()) {

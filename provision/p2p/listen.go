@@ -132,7 +132,7 @@ func (h *Host) libp2pOptions() ([]libp2p.Option, error) {
 	if h.cfg.RelayForCircles == nil {
 		limitOpts = append(limitOpts, rcmgr.WithConnRateLimiters(newConnRateLimiter()))
 	}
-	limits, err := newResourceManager(limitOpts...)
+	limits, err := newResourceManager(h.isBackupHost(), limitOpts...)
 	if err != nil {
 		return nil, fmt.Errorf("set limits: %w", err)
 	}
@@ -172,7 +172,7 @@ func (h *Host) libp2pOptions() ([]libp2p.Option, error) {
 // newEphemeralHost creates a dial-only host with a random identity. It is used for dials that must
 // not come from the port or the peer ID of this box.
 func (h *Host) newEphemeralHost(more ...libp2p.Option) (host.Host, error) {
-	limits, err := newResourceManager()
+	limits, err := newResourceManager(false)
 	if err != nil {
 		return nil, fmt.Errorf("set limits of ephemeral host: %w", err)
 	}
@@ -227,8 +227,8 @@ func (f *identifyAddrFilter) filter(addrs []ma.Multiaddr) []ma.Multiaddr {
 // newResourceManager creates a libp2p resource manager that limits what peers can consume on a
 // board with 512 MB of RAM. The memory limits count full flow-control windows, which QUIC and yamux
 // reserve up front. A stream over TCP immediately counts as 256 KiB, so the limit of 128 MiB per
-// peer allows about 500 such streams.
-func newResourceManager(opts ...rcmgr.Option) (network.ResourceManager, error) {
+// peer allows about 500 such streams. Backup partners are strangers, and get much less.
+func newResourceManager(isBackupHost bool, opts ...rcmgr.Option) (network.ResourceManager, error) {
 	const maxSystemStreams = 8192
 	cfg := rcmgr.PartialLimitConfig{
 		System: rcmgr.ResourceLimits{
@@ -243,6 +243,9 @@ func newResourceManager(opts ...rcmgr.Option) (network.ResourceManager, error) {
 			Streams: 2048, StreamsInbound: 1024, StreamsOutbound: 1024,
 			Conns: 16, ConnsInbound: 16, ConnsOutbound: 16, FD: 16, Memory: 128 << 20,
 		},
+	}
+	if isBackupHost {
+		cfg.System.Memory, cfg.PeerDefault.Memory, cfg.PeerDefault.StreamsInbound = 48<<20, 24<<20, 48
 	}
 	perIP := []rcmgr.ConnLimitPerSubnet{{ConnCount: 256, PrefixLength: 32}}
 	perNet := []rcmgr.ConnLimitPerSubnet{{ConnCount: 256, PrefixLength: 56}}

@@ -1,6 +1,8 @@
 package p2p
 
 import (
+	"cmp"
+
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
 	ma "github.com/multiformats/go-multiaddr"
@@ -10,7 +12,7 @@ import (
 )
 
 // Meter returns the meter that counts this host's traffic with the internet.
-func (h *Host) Meter() *lan.Meter { return &h.meter }
+func (h *Host) Meter() *lan.Meter { return &cmp.Or(h.cfg.parent, h).meter }
 
 // tcpTrafficReporter counts the streams of peers that are connected over TCP, because libp2p does
 // not expose those sockets. UDP traffic is counted at its sockets, and the traffic of a relayed
@@ -28,7 +30,7 @@ func (r tcpTrafficReporter) LogSentMessageStream(bytes int64, _ protocol.ID, to 
 	}
 	for _, c := range (*n).ConnsToPeer(to) {
 		if addr := c.RemoteMultiaddr(); netaddr.IsTCP(addr) && addr[len(addr)-1].Code() == ma.P_TCP {
-			r.host.meter.Add(netaddr.AddrPort(addr).Addr(), int(bytes))
+			r.host.Meter().Add(netaddr.AddrPort(addr).Addr(), int(bytes))
 			return
 		}
 	}

@@ -87,6 +87,8 @@ type Config struct {
 	// sockets. Package p2ptest sets both, and ListenIP, to run hosts on a simulated internet.
 	TransportOverrides []libp2p.Option
 	ListenUDP          func(network string, addr *net.UDPAddr) (net.PacketConn, error)
+
+	parent *Host // the box's own host, if this is a backup host; see [Host.NewBackupHost]
 }
 
 func (c *Config) validate() error {
@@ -113,7 +115,7 @@ func (c *Config) validate() error {
 	return c.Directories.Validate()
 }
 
-// Host is the single libp2p host of a box. Its methods may be called from any goroutine before,
+// Host is a libp2p host of a box. Its methods may be called from any goroutine before,
 // during and after [Host.Run].
 type Host struct {
 	meter               lan.Meter
@@ -188,6 +190,7 @@ func New(cfg Config) (*Host, error) {
 		reachabilitySignal:   make(chan struct{}, 1),
 	}
 	h.accessPolicy = newAccessPolicy(h.self)
+	h.accessPolicy.isBackupHost = h.isBackupHost()
 	h.rentedRelayState = newRentedRelayState()
 	if cfg.RelayForCircles != nil {
 		h.accessPolicy.relayTenants = relayauth.New(cfg.RelayForCircles, cfg.RelayDailyByteLimit)
@@ -243,6 +246,9 @@ func (h *Host) Run(ctx context.Context) error {
 	}
 	if h.cfg.RelayForCircles != nil {
 		wg.Go(func() { h.enforceRelayLimits(ctx) })
+	}
+	if h.isBackupHost() {
+		wg.Go(func() { h.runAsBackupHost(ctx) })
 	}
 	if h.cfg.EnablePortMapping {
 		wg.Go(func() { h.runPortMapper(ctx) })
@@ -308,6 +314,7 @@ func (h *Host) installHandlers(ctx context.Context, wg *sync.WaitGroup) {
 		h.Handle(relayUnlockProtocol, AllowAllRelayClients, h.handleUnlockProof)
 		h.Handle(hostnamesProtocol, p2papi.AllowRelayTenants, h.handleHostnames)
 		h.Handle(pairingWindowProtocol, p2papi.AllowRelayTenants, h.handlePairingWindow)
+		h.Handle(backupLinksProtocol, p2papi.AllowRelayTenants, h.handleBackupLinks)
 	}
 	install := func(hd streamHandler) {
 		h.libp2pHost.SetStreamHandler(protocol.ID(hd.protocol), func(s network.Stream) {

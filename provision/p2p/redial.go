@@ -173,7 +173,7 @@ func (h *Host) relayCandidates(box ident.BoxID) []ident.BoxID {
 	advertised := h.addrBook.MemberRelays(box)
 	var out []ident.BoxID
 	for _, l := range h.LinkStatuses() {
-		if l.State == LinkDirect && l.Box != box {
+		if l.State == LinkDirect && l.Box != box && !h.isBackupHost() {
 			out = append(out, l.Box)
 		}
 	}
@@ -339,7 +339,7 @@ func (h *Host) closeRedundantConns(l *memberLink, conns []network.Conn) {
 	for _, c := range conns[len(direct):] {
 		c.Close()
 	}
-	if h.self > l.box {
+	if h.self > l.box || h.isBackupHost() {
 		return
 	}
 	best := slices.MaxFunc(direct, func(a, b network.Conn) int { return len(a.GetStreams()) - len(b.GetStreams()) })
@@ -366,7 +366,7 @@ func hasAppStreams(c network.Conn) bool {
 // maintainRelayReservation maintains a relay reservation at a directly connected member, so that other
 // boxes can reach this box through it.
 func (h *Host) maintainRelayReservation(ctx context.Context, l *memberLink) {
-	if l.owner != "" || time.Now().Before(l.nextRelayReservationAt) || !h.makeRoomForReservation(l.box) {
+	if l.owner != "" || h.isBackupHost() || time.Now().Before(l.nextRelayReservationAt) || !h.makeRoomForReservation(l.box) {
 		return
 	}
 	reserveCtx, cancel := context.WithTimeout(network.WithNoDial(ctx, "reserve"), dialTimeout)

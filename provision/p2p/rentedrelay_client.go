@@ -51,6 +51,11 @@ type rentedRelayState struct {
 	// ignoredUntil holds the relays that were just removed from configuredRelays. The box does not
 	// learn them from other boxes for a while, or a circle could never stop using a relay.
 	ignoredUntil map[ident.BoxID]time.Time
+
+	partnerRelays          []addrbook.RentedRelay           // see [Host.SetBackupRelays]
+	backupLinks            map[*Host][]relayauth.BackupLink // those of each running backup host
+	backupLinksVersion     int                              // grows with each change of backupLinks
+	sentBackupLinksVersion map[addrbook.RentedRelay]int
 }
 
 func newRentedRelayState() rentedRelayState {
@@ -62,6 +67,8 @@ func newRentedRelayState() rentedRelayState {
 		sentPairingWindow:        map[addrbook.RentedRelay]pairingWindowReport{},
 		sentHostnames:            map[addrbook.RentedRelay]string{},
 		ignoredUntil:             map[ident.BoxID]time.Time{},
+		backupLinks:              map[*Host][]relayauth.BackupLink{},
+		sentBackupLinksVersion:   map[addrbook.RentedRelay]int{},
 		wake:                     make(chan struct{}, 1),
 	}
 }
@@ -260,6 +267,7 @@ func (h *Host) maintainRentedRelay(ctx context.Context, r addrbook.RentedRelay) 
 	}
 	h.syncHostnames(ctx, r)
 	h.syncPairingWindow(ctx, r)
+	h.syncBackupLinks(ctx, r)
 }
 
 // dropRentedReservation forgets the reservation at the relay server r after the connection to it
@@ -270,6 +278,7 @@ func (h *Host) dropRentedReservation(r addrbook.RentedRelay) {
 	delete(h.rentedRelayState.reservedUntil, r)
 	delete(h.rentedRelayState.sentHostnames, r)
 	delete(h.rentedRelayState.sentPairingWindow, r)
+	delete(h.rentedRelayState.sentBackupLinksVersion, r)
 	if held {
 		delete(h.rentedRelayState.nextReservationAttemptAt, r)
 	}
@@ -303,11 +312,13 @@ func (h *Host) reserveAtRentedRelay(ctx context.Context, r addrbook.RentedRelay,
 	}
 	h.mu.Unlock()
 	if err != nil {
-		h.log.Info("relay did not accept this box", "relay", r.Box.Short(), "err", err)
+		if !h.isBackupHost() { // a partner's relay refuses it whenever that partner is not sending
+			h.log.Info("relay did not accept this box", "relay", r.Box.Short(), "err", err)
+		}
 		return
 	}
 	h.log.Debug("relay accepted this box", "relay", r.Box.Short())
-	if !isRenewal && (h.cfg.IsLocked || len(h.accessPolicy.memberUnlockIdentities()) > 0) {
+	if !isRenewal && (h.cfg.IsLocked || h.isBackupHost() || len(h.accessPolicy.memberUnlockIdentities()) > 0) {
 		h.notifyNewRelay(r.Box) // a locked start connects twice, and must not wait for two dial timeouts
 	}
 	trySignal(h.republishAddrsSignal)
@@ -341,6 +352,9 @@ func (h *Host) authenticateAndReserve(ctx context.Context, r addrbook.RentedRela
 	info := peer.AddrInfo{ID: toPeerID(r.Box), Addrs: netaddr.Multiaddrs(r.Addr)}
 	if err := h.connectToRelayServer(ctx, info); err != nil {
 		return until, err
+	}
+	if h.isBackupHost() { // a member has registered it: see syncBackupLinks
+		return h.requestRelayReservation(ctx, info)
 	}
 	proto, proof := h.membershipProof(chain)
 	s, err := h.libp2pHost.NewStream(ctx, info.ID, proto)
@@ -418,7 +432,11 @@ func (h *Host) sendHostnames(ctx context.Context, r addrbook.RentedRelay, names 
 // rentedRelayAddrs returns the libp2p circuit addresses for reaching box through the relay servers
 // that its address record lists.
 func (h *Host) rentedRelayAddrs(box ident.BoxID) (out []ma.Multiaddr) {
-	for _, r := range h.addrBook.RentedRelays(box) {
+	relays := h.addrBook.RentedRelays(box)
+	if h.isBackupHost() {
+		relays = h.ActiveRentedRelays() // the partner may never have sent a record
+	}
+	for _, r := range relays {
 		if !h.accessPolicy.isRentedRelay(r.Box) {
 			continue
 		}

@@ -40,7 +40,7 @@ func (h *Host) syncPairingWindow(ctx context.Context, r addrbook.RentedRelay) {
 	_, reserved := h.rentedRelayState.reservedUntil[r]
 	last, sent := h.rentedRelayState.sentPairingWindow[r]
 	h.mu.Unlock()
-	if h.cfg.IsLocked || !reserved || sent && last.open == open {
+	if h.cfg.IsLocked || h.isBackupHost() || !reserved || sent && last.open == open {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)

@@ -80,9 +80,9 @@ func (h *Host) listenSharedUDP(network string, addr *net.UDPAddr) (net.PacketCon
 	case err != nil:
 		return nil, err
 	case network != "udp4" || addr.Port == 0:
-		return shareSocket(conn, nil, &h.meter), nil
+		return shareSocket(conn, nil, h.Meter()), nil
 	}
-	return shareSocket(conn, h.mainline, &h.meter), nil
+	return shareSocket(conn, h.mainline, h.Meter()), nil
 }
 
 // shareSocket makes client, which may be nil, send from conn, and returns the socket that QUIC must

@@ -8,10 +8,10 @@ import (
 	"redhen/provision/pair/ticket"
 )
 
-// prioritizeAddrs moves one public address and one LAN address to the front. An invitation (ticket)
+// PrioritizeAddrs moves one public address and one LAN address to the front. An invitation (ticket)
 // carries only the first three addresses, and the invited box may be on the same LAN or in another
 // town.
-func prioritizeAddrs(addrs []netip.AddrPort) []netip.AddrPort {
+func PrioritizeAddrs(addrs []netip.AddrPort) []netip.AddrPort {
 	var ordered []netip.AddrPort
 	for _, public := range []bool{true, false} {
 		i := slices.IndexFunc(addrs, func(a netip.AddrPort) bool { return netaddr.IsPublic(a.Addr()) == public })

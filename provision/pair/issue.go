@@ -25,7 +25,7 @@ func (inviter *Inviter) IssueTicket(opts TicketOptions) (ticket.Ticket, error) {
 	if opts.TTL <= 0 {
 		opts.TTL = ScreenTicketTTL
 	}
-	t, err := ticket.New(inviter.cfg.Host.Self(), ticket.NewSecret(), prioritizeAddrs(inviter.cfg.Host.Addrs()), inviter.pickRelay())
+	t, err := ticket.New(inviter.cfg.Host.Self(), ticket.NewSecret(), PrioritizeAddrs(inviter.cfg.Host.Addrs()), inviter.pickRelay())
 	if err != nil {
 		return ticket.Ticket{}, err
 	}

@@ -196,6 +196,11 @@ func verificationWords(key [32]byte, inviter, joiner ident.BoxID) []Verification
 	return words
 }
 
+// VerificationWords returns the words that both ends of a pairing with the given ticket display.
+func VerificationWords(ticketID string, inviter, joiner ident.BoxID) []VerificationWord {
+	return verificationWords(sha256.Sum256([]byte(ticketID)), inviter, joiner)
+}
+
 // writeWelcome sends w in frames of bounded size, however long the membership log in
 // w.RosterChanges is.
 func writeWelcome(s p2papi.Stream, w Welcome) error {

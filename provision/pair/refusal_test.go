@@ -421,11 +421,11 @@ func TestPrioritizeAddrs_PutsPublicAndLANFirst(t *testing.T) {
 	for _, a := range []string{"8.0.0.1:1", "8.0.0.2:1", "8.0.0.3:1", "192.168.1.2:1", "10.0.0.2:1"} {
 		all = append(all, netip.MustParseAddrPort(a))
 	}
-	got := fmt.Sprint(prioritizeAddrs(all))
+	got := fmt.Sprint(PrioritizeAddrs(all))
 	if want := "[8.0.0.1:1 192.168.1.2:1 8.0.0.2:1 8.0.0.3:1 10.0.0.2:1]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
-	if got := prioritizeAddrs(all[3:]); len(got) != 2 {
+	if got := PrioritizeAddrs(all[3:]); len(got) != 2 {
 		t.Errorf("without a public address: %v", got)
 	}
 }

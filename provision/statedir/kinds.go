@@ -117,6 +117,8 @@ func FileKinds() []FileKind {
 		{Name: "keeper share", PathPattern: KeeperShareFile, Description: "the percentage of the disk that is reserved for the keeper", BackupPolicy: BackedUpPermanent},
 		{Name: "hosting", PathPattern: HostingConsentFile, Description: "the services that the keeper allows to run on this box", BackupPolicy: BackedUpRemovable},
 		{Name: "service disk", PathPattern: ServicesDir + "/*", Description: "the working copy of a hosted service's image or data, or the ID of its run"},
+		{Name: "partners", PathPattern: PartnersFile, Description: "the backup partners that this box stores for, and the pairings in progress", BackupPolicy: BackedUpPermanent},
+		{Name: "partner data", PathPattern: PartnerBackupsDir + "/*", Description: "a folder with a partner's encrypted backup, or with its addresses and the names of the objects there", isNeededWhileLocked: true},
 		{Name: "imports", PathPattern: PhotoImportJobsFile, Description: "the imports of photos that this box is doing, and how the last ones ended", BackupPolicy: BackedUpRemovable},
 		{Name: "import spool", PathPattern: ImportSpoolPrefix + "*", Description: "a temporary file for a calendar or contacts import, which is unlinked right after its creation", IsTransient: true},
 		{Name: "upload", PathPattern: UploadsDir + "/*", Description: "the checkpoint from which an unfinished upload resumes", IsTransient: true},
@@ -173,6 +175,9 @@ func KindOf(file string) (k FileKind, known bool) {
 		file, _, _ = strings.Cut(file, "/")
 	} else if strings.HasPrefix(file, RestoreDir+"/") {
 		file = RestoreDir + "/*"
+	}
+	if parts := strings.Split(file, "/"); len(parts) > 2 && parts[0] == PartnerBackupsDir {
+		file = path.Join(parts[:2]...)
 	}
 	if original, ok := strings.CutSuffix(file, SuffixNew); ok {
 		if k, known = KindOf(original); known {

@@ -38,6 +38,7 @@ const (
 	SetupLanguageFile       = "language"
 	KeeperShareFile         = "keeper-share"
 	HostingConsentFile      = "hosting"
+	PartnersFile            = "partners"
 	RequestedDomainFile     = "wished-name"
 	AuditOutboxFile         = "audit-outbox"
 	ReportedAlertsFile      = "told"
@@ -64,6 +65,7 @@ const (
 	UpdatesDir        = "update"
 	UploadsDir        = "uploads"
 	ServicesDir       = "services"
+	PartnerBackupsDir = "partner-backups"
 	ProgramsDir       = "programs"
 	RestoreDir        = "restore"
 	PreResetDirPrefix = "former-" // followed by a date

@@ -90,6 +90,8 @@ func leftoverRecipes() map[string]leftoverRecipe {
 		"import spool":  {pathTemplate: statedir.ImportSpoolPrefix + "1", content: "half a calendar"},
 		"upload":        {pathTemplate: path.Join(statedir.UploadsDir, statedir.UserUploadPrefix+"1"), content: "half a checkpoint"},
 		"hosting":       {content: `[]`},
+		"partners":      {content: `{}`},
+		"partner data":  {pathTemplate: path.Join(statedir.PartnerBackupsDir, "host", statedir.PeerAddressesFile), content: "half an address"},
 		"service disk":  {pathTemplate: path.Join(statedir.ServicesDir, "1.run"), content: "half an ID"},
 		"crash":         {content: "panic: on another day\n"},
 		"self-test":     {pathTemplate: statedir.SelfTestFile, content: `{"started":"1999-01-01T00:00:00Z"}`},

@@ -331,7 +331,8 @@ func (b *Book) PairingWindowEnd(box ident.BoxID) time.Time {
 // UnsentRecords returns the address records that a peer has not yet received, ordered by box ID.
 // sent maps each box to the sequence number of its newest record that the peer has received. The
 // second result is the map to use in place of sent once the records have been delivered.
-func (b *Book) UnsentRecords(sent map[ident.BoxID]int64) ([][]byte, map[ident.BoxID]int64) {
+// If only names any boxes, the records of all others are left out.
+func (b *Book) UnsentRecords(sent map[ident.BoxID]int64, only ...ident.BoxID) ([][]byte, map[ident.BoxID]int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	next := maps.Clone(sent)
@@ -340,7 +341,7 @@ func (b *Book) UnsentRecords(sent map[ident.BoxID]int64) ([][]byte, map[ident.Bo
 	}
 	var out [][]byte
 	for _, box := range slices.Sorted(maps.Keys(b.recordsByBox)) {
-		if e := b.recordsByBox[box]; e.Seq > sent[box] {
+		if e := b.recordsByBox[box]; e.Seq > sent[box] && (only == nil || slices.Contains(only, box)) {
 			out = append(out, e.raw)
 			next[box] = e.Seq
 		}

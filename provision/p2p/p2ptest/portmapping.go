@@ -54,10 +54,10 @@ func (m fakePortMapper) Open(_ context.Context, _ pcp.Route, req portmap.Request
 		return portmap.Mapping{Result: portmap.NoRouter}
 	case r.portMapPolicy == PortMapRefuse:
 		return portmap.Mapping{Result: portmap.Refused}
-	case owner != nil && owner != m.machine:
+	case owner.IsValid() && owner.Addr() != m.machine.addr:
 		return portmap.Mapping{Result: portmap.Taken}
 	case r.portMapPolicy == PortMapAllow:
-		r.portForwards[req.ExternalPort] = m.machine
+		r.portForwards[req.ExternalPort] = netip.AddrPortFrom(m.machine.addr, req.Port)
 	}
 	got := portmap.Mapping{Result: portmap.Granted, External: netip.AddrPortFrom(r.wanAddr, req.ExternalPort), Lifetime: time.Hour}
 	if !netaddr.IsPublic(r.wanAddr) {

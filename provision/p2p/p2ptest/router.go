@@ -51,7 +51,7 @@ type Router struct {
 	upstream *Router // nil if connected directly to the internet
 
 	// These fields are guarded by net.mu.
-	portForwards   map[uint16]*Machine // ports that are forwarded to machines
+	portForwards   map[uint16]netip.AddrPort // the address in the home network for each forwarded port
 	hairpinEnabled bool
 	portMapPolicy  PortMapPolicy
 
@@ -78,7 +78,7 @@ func (r *Router) AddInnerRouter(natType NATType) *Router { return newRouter(r.ne
 
 func newRouter(n *Network, upstream *Router, nat NATType) *Router {
 	r := &Router{
-		net: n, natType: nat, upstream: upstream, portForwards: map[uint16]*Machine{},
+		net: n, natType: nat, upstream: upstream, portForwards: map[uint16]netip.AddrPort{},
 		lanSockets: map[netip.AddrPort]*udpSocket{}, innerRouters: map[netip.Addr]*Router{},
 	}
 	r.ChangeWANAddr()
@@ -112,11 +112,14 @@ func (r *Router) SetUDPBlocked(on bool) {
 
 // ForwardPort forwards [ListenPort] to the machine for both UDP and TCP, and returns the current
 // external address of that port.
-func (r *Router) ForwardPort(s *Machine) netip.AddrPort {
+func (r *Router) ForwardPort(s *Machine) netip.AddrPort { return r.ForwardOtherPort(s, ListenPort) }
+
+// ForwardOtherPort is like [Router.ForwardPort] for any port.
+func (r *Router) ForwardOtherPort(s *Machine, port uint16) netip.AddrPort {
 	r.net.mu.Lock()
 	defer r.net.mu.Unlock()
-	r.portForwards[ListenPort] = s
-	return netip.AddrPortFrom(r.wanAddr, ListenPort)
+	r.portForwards[port] = netip.AddrPortFrom(s.addr, port)
+	return netip.AddrPortFrom(r.wanAddr, port)
 }
 
 // WANAddr returns the external address of the router.
@@ -223,10 +226,10 @@ func (r *Router) routeOutbound(p udpPacket) {
 }
 
 // findOrCreateMapping finds or creates the NAT mapping for an outgoing packet. forwarded is the
-// machine to which the router forwards the packet's source port, or nil. If that machine sent the
+// address to which the router forwards the packet's source port, if any. If that address sent the
 // packet, the port number is not translated. The caller must hold r.mu.
-func (r *Router) findOrCreateMapping(p udpPacket, now time.Time, forwarded *Machine) *natMapping {
-	if forwarded != nil && forwarded.Addr() == p.src {
+func (r *Router) findOrCreateMapping(p udpPacket, now time.Time, forwarded netip.AddrPort) *natMapping {
+	if forwarded == p.src {
 		return &natMapping{internalAddr: p.src, externalPort: p.src.Port(), lastSentTo: map[netip.AddrPort]time.Time{}}
 	}
 	key := natMappingKey{p.src, r.mappingScope(p.dst)}
@@ -253,8 +256,8 @@ func (r *Router) routeInbound(p udpPacket) {
 	forwarded := r.portForwards[p.dst.Port()]
 	r.net.mu.Unlock()
 	r.mu.Lock()
-	if forwarded != nil {
-		p.dst = forwarded.Addr()
+	if forwarded.IsValid() {
+		p.dst = forwarded
 	} else if inside, ok := r.translateInbound(p); ok {
 		p.dst = inside
 	} else {

@@ -211,14 +211,14 @@ func (m *Machine) resolveTCPRoute(dst netip.AddrPort) (*tcpListener, netip.AddrP
 	p := &tcpPath{net: n, from: m, outboundRouters: out}
 	seenAs := netip.AddrPortFrom(seen, n.randomPort())
 	if r := n.routers[dst.Addr()]; r != nil {
-		machine := r.portForwards[dst.Port()]
-		if machine == nil || len(out) > 0 && out[len(out)-1] == r && !r.hairpinEnabled {
+		l := n.tcpListeners[tcpListenerKey{r, r.portForwards[dst.Port()]}]
+		if l == nil || len(out) > 0 && out[len(out)-1] == r && !r.hairpinEnabled {
 			return nil, seenAs, nil
 		}
 		p.inboundRouters = []*Router{r}
-		p.to = machine
+		p.to = l.machine
 		p.recordWANAddrs()
-		return n.tcpListeners[tcpListenerKey{r, machine.Addr()}], seenAs, p
+		return l, seenAs, p
 	}
 	l := n.tcpListeners[tcpListenerKey{nil, dst}]
 	if l == nil {

@@ -153,6 +153,7 @@ func (r *Registry) indexBoxes() {
 		}
 	}
 	r.tenantByBox = index
+	r.indexBackupHosts()
 	maps.DeleteFunc(r.unlockIdentities, func(_ ident.BoxID, u unlockIdentity) bool {
 		return r.tenants[u.tenant.roster.Circle()] != u.tenant || !u.tenant.roster.IsActive(u.box)
 	})

@@ -35,6 +35,8 @@ type Registry struct {
 	dailyByteLimits        map[ident.CircleID]int64 // has an entry for each allowed circle; 0 means no limit
 	tenantByBox            map[ident.BoxID]*tenantState
 	unlockIdentities       map[ident.BoxID]unlockIdentity
+	backupLinks            map[ident.BoxID][]BackupLink // keyed by the box that registered them
+	tenantByBackupHost     map[ident.BoxID]*tenantState
 	tenants                map[ident.CircleID]*tenantState
 	hostnameOwners         map[string]*hostnameOwner // keyed by the hostnames that web visitors may request through the relay
 	pairingBoxes           map[ident.BoxID]bool      // boxes whose pairing window is open
@@ -63,7 +65,7 @@ type tenantState struct {
 func New(circles []ident.CircleID, daily int64) *Registry {
 	r := &Registry{dailyByteLimits: map[ident.CircleID]int64{}, tenants: map[ident.CircleID]*tenantState{}, hostnameOwners: map[string]*hostnameOwner{}}
 	r.pairingBoxes, r.inviterByGuest = map[ident.BoxID]bool{}, map[ident.BoxID]ident.BoxID{}
-	r.unlockIdentities = map[ident.BoxID]unlockIdentity{}
+	r.unlockIdentities, r.backupLinks = map[ident.BoxID]unlockIdentity{}, map[ident.BoxID][]BackupLink{}
 	for _, c := range circles {
 		r.dailyByteLimits[c] = daily
 	}
@@ -108,13 +110,14 @@ func (r *Registry) IsBoxOfTenantCircle(b ident.BoxID) bool {
 
 // AllowCircuit reports whether one box may open a relayed connection to another, and counts the
 // attempt. Both must belong to the same circle, which must be within its rate limit and daily
-// quota. The exception is a guest: see [Registry.SetPairingWindow].
+// quota. For the exceptions, see [Registry.SetPairingWindow] and [Registry.SetBackupLinks].
 func (r *Registry) AllowCircuit(from, to ident.BoxID, now time.Time) bool {
 	if r == nil {
 		return false
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	isBackupLink := r.chargeBackupLink(from, to)
 	t := r.tenantOf(to)
 	if t == nil {
 		return false
@@ -122,7 +125,7 @@ func (r *Registry) AllowCircuit(from, to ident.BoxID, now time.Time) bool {
 	if now.Sub(t.rateLimitMinuteStart) >= time.Minute {
 		t.rateLimitMinuteStart, t.circuitsThisMinute, t.guestCircuitsThisMinute = now, 0, 0
 	}
-	if !t.roster.IsActive(from) && r.unlockIdentities[from].tenant != t {
+	if !isBackupLink && !t.roster.IsActive(from) && r.unlockIdentities[from].tenant != t {
 		return r.admitGuest(t, from, to, now)
 	}
 	if t.circuitsThisMinute >= maxCircuitsPerMinute || r.isOverQuota(t, now) {

@@ -41,7 +41,7 @@ func (r *Registry) AuthenticateUnlockIdentity(id ident.BoxID, c UnlockCertificat
 }
 
 // MayUseRelay reports whether peer is a box of a circle that the relay serves, or the unlock
-// identity of such a box. It returns false if r is nil.
+// identity or a backup host of such a box. It returns false if r is nil.
 func (r *Registry) MayUseRelay(peer ident.BoxID) bool {
 	if r == nil {
 		return false
@@ -51,7 +51,7 @@ func (r *Registry) MayUseRelay(peer ident.BoxID) bool {
 	return r.tenantOf(peer) != nil
 }
 
-// tenantOf returns the circle of a box or unlock identity, or nil. The caller must hold r.mu.
+// tenantOf returns the circle that pays for a peer, or nil. The caller must hold r.mu.
 func (r *Registry) tenantOf(peer ident.BoxID) *tenantState {
-	return cmp.Or(r.unlockIdentities[peer].tenant, r.tenantByBox[peer])
+	return cmp.Or(r.unlockIdentities[peer].tenant, r.tenantByBox[peer], r.tenantByBackupHost[peer])
 }

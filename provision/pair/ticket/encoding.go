@@ -52,7 +52,7 @@ func (t Ticket) encodedSize() int {
 func (t Ticket) Text() string { return textEncoding().EncodeToString(t.encode()) }
 
 func (t Ticket) encode() []byte {
-	b := append([]byte{FormatVersion}, t.InviterID.PublicKey()...)
+	b := append([]byte{FormatVersion + byte(t.Kind)}, t.InviterID.PublicKey()...)
 	b = append(b, t.Secret[:]...)
 	for _, a := range t.InviterAddrs {
 		b = append(b, addrTag(a))
@@ -79,8 +79,17 @@ func appendAddr(b []byte, a netip.AddrPort) []byte {
 
 // Parse reads a ticket from text that a person typed, pasted or scanned. It accepts the output of
 // [Ticket.Text] or [Ticket.Link] in any letter case, with spaces, line breaks and hyphens anywhere.
-// The alphabet has no 0, 1 or 8, so these are read as O, I and B.
+// The alphabet has no 0, 1 or 8, so these are read as O, I and B. Parse accepts only [KindCircle].
 func Parse(s string) (Ticket, error) {
+	t, err := ParseAny(s)
+	if t.Kind != KindCircle {
+		return Ticket{}, ErrBackupTicket
+	}
+	return t, err
+}
+
+// ParseAny is like [Parse] for tickets of every kind.
+func ParseAny(s string) (Ticket, error) {
 	if len(s) > maxParseInputBytes {
 		return Ticket{}, ErrNotTicket
 	}
@@ -93,7 +102,7 @@ func Parse(s string) (Ticket, error) {
 	switch {
 	case checksum(body) != sum:
 		return Ticket{}, ErrIncomplete
-	case b[0] != FormatVersion:
+	case !Kind(b[0] - FormatVersion).isKnown():
 		return Ticket{}, ErrUnsupportedVersion
 	case len(b) > MaxBinarySize:
 		return Ticket{}, ErrNotTicket
@@ -108,7 +117,7 @@ const base32Alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567"
 func classifyParseError(word string) error {
 	// The first base32 character of a ticket holds the high five bits of the version byte, and the
 	// second holds its low three bits.
-	if len(word) >= 8 && word[0] == base32Alphabet[FormatVersion>>3] && strings.IndexByte(base32Alphabet, word[1])>>2 == FormatVersion&7 {
+	if len(word) >= 8 && Kind(strings.IndexByte(base32Alphabet, word[0])<<3).isKnown() && strings.IndexByte(base32Alphabet, word[1])>>2 == FormatVersion&7 {
 		return ErrIncomplete
 	}
 	return ErrNotTicket
@@ -153,6 +162,7 @@ func decode(b []byte) (Ticket, error) {
 		}
 	}
 	t, err := New(inviter, secret, addrs, relay)
+	t.Kind = Kind(b[0] - FormatVersion)
 	if err != nil || r.isTruncated || !bytes.Equal(t.encode(), b) {
 		return Ticket{}, ErrNotTicket
 	}

@@ -35,7 +35,21 @@ var (
 	ErrNotTicket          = errors.New("ticket: this is not a ticket")   // the text does not resemble a ticket
 	ErrIncomplete         = errors.New("ticket: the text is incomplete") // the text is mistyped or truncated
 	ErrUnsupportedVersion = errors.New("ticket: made by a newer redhen")
+	ErrBackupTicket       = errors.New("ticket: for a backup partner, not for a circle")
 )
+
+// Kind says what a ticket invites to. It is added to the version in the first byte, so a release
+// that knows only circles asks for an update.
+type Kind uint8
+
+// The kinds of tickets.
+const (
+	KindCircle  Kind = 0
+	KindBackup  Kind = 0x80 // to become a backup partner
+	KindRestore Kind = 0x88 // to read the backup that the inviter stores
+)
+
+func (k Kind) isKnown() bool { return k == KindCircle || k == KindBackup || k == KindRestore }
 
 // Secret is the one-time secret of a ticket. Anyone who knows it may ask to join the circle.
 type Secret [16]byte
@@ -59,6 +73,7 @@ type Relay struct {
 // valid text form. Printing or logging a ticket shows only its ID, so that its secret is not
 // revealed. Use [Ticket.Text] or [Ticket.Link] to give it to a person.
 type Ticket struct {
+	Kind         Kind
 	InviterID    ident.BoxID
 	Secret       Secret
 	InviterAddrs []netip.AddrPort // the inviter's addresses, best first; TCP and QUIC share the port

@@ -63,7 +63,7 @@ type Config struct {
 // paced so that it fills the uplink without delaying frames.
 type P2PNetwork struct {
 	cfg            Config
-	uplink         sharedUplink
+	uplink         *sharedUplink
 	probeEpoch     time.Time    // the origin of the arrival times in this box's probe replies
 	stripingHost   stripingHost // nil if the host cannot open extra connections
 	stripedStreams *stripe.Registry
@@ -89,6 +89,7 @@ func New(cfg Config) (*P2PNetwork, error) {
 	}
 	p := &P2PNetwork{
 		cfg:            cfg,
+		uplink:         &sharedUplink{},
 		probeEpoch:     time.Now().Add(-time.Second),
 		stripedStreams: stripe.NewRegistry(),
 		handlers:       make(map[string]func(context.Context, ident.BoxID, p2papi.Stream)),
@@ -167,7 +168,7 @@ func (p *P2PNetwork) Dial(ctx context.Context, to ident.BoxID, service string) (
 	if err != nil {
 		return nil, translateDialError(err)
 	}
-	return newPacedStream(s, p.pacerFor(to), &p.uplink, IsKeeperTraffic(ctx)), nil
+	return newPacedStream(s, p.pacerFor(to), p.uplink, IsKeeperTraffic(ctx)), nil
 }
 
 // translateDialError converts an error from opening a libp2p stream to one of this package's
@@ -186,7 +187,7 @@ func translateDialError(err error) error {
 // Handle implements [Network]. Only members of the circle may use the service.
 func (p *P2PNetwork) Handle(service string, fn func(context.Context, ident.BoxID, Stream)) {
 	handler := func(ctx context.Context, from ident.BoxID, s p2papi.Stream) {
-		stream := newPacedStream(s, p.pacerFor(from), &p.uplink, false)
+		stream := newPacedStream(s, p.pacerFor(from), p.uplink, false)
 		defer stream.Close()
 		fn(ctx, from, stream)
 	}

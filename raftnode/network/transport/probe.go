@@ -105,7 +105,7 @@ func (p *P2PNetwork) sendProbes(ctx context.Context, s p2papi.Stream, c *pacer) 
 	defer wg.Wait()
 	stripeCtx, stopStriping := context.WithCancel(ctx)
 	defer stopStriping()
-	if p2papi.QUICConn(s) != nil {
+	if p2papi.QUICConn(s) != nil && p.stripingHost != nil {
 		wg.Go(func() { c.stripeSender.Run(stripeCtx) })
 	}
 	ended := make(chan struct{})
