@@ -59,7 +59,7 @@ var table = []struct {
 	{ticket.ErrNotTicket, 409, "no-ticket", "error.no-ticket", "ticket"},
 	{ticket.ErrIncomplete, 409, "incomplete-ticket", "error.incomplete", "ticket"},
 	{ticket.ErrUnsupportedVersion, 409, "newer-ticket", "error.newer", "ticket"},
-	{ticket.ErrBackupTicket, 409, "backup-ticket", "partner.backup-ticket", "ticket"},
+	{ticket.ErrBackupTicket, 409, "backup-ticket", "backup-partner.backup-ticket", "ticket"},
 	{ticket.ErrNoAddress, 409, "no-address", "said.no-address", ""},
 	{qr.ErrNoCode, 400, "bad-request", "error.no-code", "photo"},
 	{qr.ErrFormat, 400, "bad-request", "error.no-picture", "photo"},
