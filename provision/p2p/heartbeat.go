@@ -89,10 +89,13 @@ func (h *Host) watchConnections(ctx context.Context, wg *sync.WaitGroup) {
 // newConn. The member must have lost them, or it would not have dialled. They have to be closed
 // because no new hole punch is attempted while they remain open.
 func (h *Host) closeSupersededConns(newConn network.Conn) {
-	if newConn.Stat().Direction != network.DirInbound || !h.accessPolicy.isLinkPeer(toBoxID(newConn.RemotePeer())) || h.isBackupHost() {
+	if newConn.Stat().Direction != network.DirInbound || !h.accessPolicy.isLinkPeer(toBoxID(newConn.RemotePeer())) {
 		return
 	}
 	for _, c := range h.libp2pHost.Network().ConnsToPeer(newConn.RemotePeer()) {
+		if h.isBackupHost() && !c.Stat().Limited {
+			continue // it may belong to another machine with the same key, and heartbeats tell if it is dead
+		}
 		if c != newConn && (isDirectConn(c) || !isDirectConn(newConn)) && time.Since(c.Stat().Opened) > connSettleTime {
 			go c.Close() // Close triggers another libp2p callback, which this one must not wait for
 		}
