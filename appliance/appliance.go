@@ -174,6 +174,9 @@ func (a *Appliance) openStateDir() error {
 	if err := reset.FinishPending(a.cfg.StateDir, a.log); err != nil {
 		return err
 	}
+	if err := a.finishRestore(); err != nil {
+		return err
+	}
 	return a.openDataDir()
 }
 

@@ -29,6 +29,7 @@ func (a *Appliance) openFeatures() {
 		a.accountsFeature,
 		a.pairingFeature,
 		a.recoveryFeature,
+		a.restoreFeature,
 		a.quotaFeature,
 		a.domainFeature,
 		a.maintenanceFeature,

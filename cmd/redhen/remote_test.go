@@ -61,7 +61,7 @@ var atMachineCommandLines = map[string]string{
 
 // localCommandLines has a line for each command that acts on this machine.
 var localCommandLines = []string{
-	"run", "install", "uninstall", "flash card", "settings file", "demo", "fire", "licenses", "lock wipe", "service run s true",
+	"run", "install", "uninstall", "flash card", "settings file", "demo", "fire", "licenses", "lock wipe", "backup restore", "service run s true",
 	"relay", "relay invite", "relay list", "relay remove x", "relay check LINK",
 }
 

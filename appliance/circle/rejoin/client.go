@@ -59,7 +59,7 @@ func (m *Manager) pollMembers(ctx context.Context) error {
 func (m *Manager) tryRejoinVia(ctx context.Context, box ident.BoxID, mine *roster.State) error {
 	ctx, cancel := context.WithTimeout(ctx, rejoinAttemptTimeout)
 	defer cancel()
-	latest, admit, abandonOwnSide := mine, []byte(nil), false
+	latest, admit, abandonOwnSide := mine, []byte(nil), m.follows(box)
 	for range maxRequestsPerAttempt {
 		r, err := m.sendRequest(ctx, box, syncRequest{CircleID: mine.Circle(), RosterChainLen: latest.ChangeCount(), RosterHead: latest.HeadHash(), ReadmissionRequest: admit, ForkSideChoice: m.loadForkSideChoice()})
 		switch {

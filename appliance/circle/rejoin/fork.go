@@ -233,6 +233,8 @@ func (m *Manager) resolveFork(ctx context.Context, box ident.BoxID, mine *roster
 	}
 	weTookOver, theyTookOver := mine.Era() > base.Era(), theirs.Era() > base.Era()
 	switch self, _ := theirs.Box(m.cfg.BoxKey.BoxID()); {
+	case m.follows(box):
+		return theirs, nil
 	case self.Status == roster.StatusSplitOff: // a deliberate split leaves two circles, so no side has to be chosen
 		m.setFork(nil)
 		return nil, errLeftCircle

@@ -24,6 +24,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"redhen/appliance/i18n"
@@ -80,6 +81,8 @@ type Manager struct {
 	cfg Config
 	log *slog.Logger
 
+	restoredBox atomic.Pointer[ident.BoxID] // see FollowRestored
+
 	mu              sync.Mutex // guards the fields below
 	pendingRequests map[ident.BoxID]Request
 	ownRemoval      *Removal
@@ -130,7 +133,9 @@ func (m *Manager) Run(ctx context.Context) error {
 		case <-tick.C:
 		}
 		poll := m.pollMembers
-		if !m.cfg.RaftNode.Partitioned() {
+		if box := m.restoredBox.Load(); box != nil {
+			poll = func(ctx context.Context) error { return m.tryRejoinVia(ctx, *box, m.roster()) }
+		} else if !m.cfg.RaftNode.Partitioned() {
 			m.setOwnRemoval(nil)
 			poll = m.pollLostBoxes
 		}

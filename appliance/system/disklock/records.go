@@ -39,6 +39,12 @@ type policy struct {
 	CheckedAt     int64           `cbor:"7,keyasint,omitempty"` // Unix milliseconds
 }
 
+// IsEnabled reports whether the keepers have turned on encryption for the circle.
+func IsEnabled(v circlestate.View) bool {
+	stored, _ := v.SealedValue(policyName)
+	return decode[policy](stored.Value).Enabled
+}
+
 // escrow is what another house needs in order to unlock a box.
 type escrow struct {
 	UnlockID  ident.BoxID `cbor:"1,keyasint,omitempty"`

@@ -1,8 +1,11 @@
 package rebuild
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
+	"path/filepath"
 	"time"
 
 	"redhen/appliance/circle"
@@ -10,8 +13,12 @@ import (
 	"redhen/appliance/system/backup/format"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
+	"redhen/provision/statedir"
 	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/confstate"
+	"redhen/raftnode/replica/replicadir"
 	"redhen/raftnode/storage/kv"
+	"redhen/raftnode/storage/vfs"
 )
 
 // OpenState downloads a state to a new file at path and opens it. The caller closes and removes it.
@@ -28,10 +35,10 @@ func OpenState(ctx context.Context, r *format.Reader, state format.Stream, path 
 // offlineCircle is a circle state in memory, to which commands are applied without Raft. It
 // implements vault.RaftNode.
 type offlineCircle struct {
-	fsm   circlestate.StateMachine
-	layer *kv.Layer
-	box   ident.BoxID // the default proposer
-	index uint64      // of the last command
+	fsm      circlestate.StateMachine
+	layer    *kv.Layer
+	box      ident.BoxID            // the default proposer
+	position confstate.CopyPosition // its index is that of the last command
 }
 
 func (c *offlineCircle) view() circlestate.View { return c.fsm.View(c.layer) }
@@ -46,8 +53,8 @@ func (c *offlineCircle) ProposeCommand(_ context.Context, cmd circlestate.Comman
 	}
 	rand.Read(cmd.ID[:])
 	cmd.Time = time.Now().UnixMilli()
-	c.index++
-	return c.fsm.Apply(c.layer, c.index, cmd)
+	c.position.Index++
+	return c.fsm.Apply(c.layer, c.position.Index, cmd)
 }
 
 // apply applies a command, and returns its rejection as an error.
@@ -74,4 +81,63 @@ func (c *offlineCircle) admit(admission roster.Change, cmd circlestate.AdmitBox)
 		cmd.SupportedLevel = c.view().FormatLevel()
 	}
 	return c.apply(circlestate.Command{ProposerBox: body.InviterBox, AdmitBox: &cmd})
+}
+
+// firstTerm returns the term in which a restored replica begins. As in a takeover, it depends on the
+// random replica ID, so that it differs from the terms of old boxes that went on.
+func firstTerm(at confstate.CopyPosition, id ident.ReplicaID) uint64 {
+	return at.Term + 1 + uint64(id)%(1<<24)
+}
+
+// writeReplica stores the state in dir, as the replica of the only voter.
+func (c *offlineCircle) writeReplica(dir string) error {
+	p, _ := c.view().Placement(ident.CircleShard)
+	if err := confstate.SingleVoter(p.EraFirstReplica, c.box, p.Era).Write(c.layer); err != nil {
+		return err
+	}
+	return createReplica(replicaIn(dir, ident.CircleShard, p.EraFirstReplica), func(put putFunc) (index, term uint64, err error) {
+		return c.position.Index, firstTerm(c.position, p.EraFirstReplica), putAll(c.layer, put)
+	})
+}
+
+// writeSpace stores a space's records as the replica of the only voter of a new era. It records where
+// the old era ended, so that the box recognizes sync clients that have seen newer files.
+func writeSpace(r *replicadir.Replica, box ident.BoxID, era uint64, records func(putFunc) error) error {
+	return createReplica(r, func(put putFunc) (index, term uint64, err error) {
+		raft := kv.NewLayer(kv.EmptyReader{})
+		err = records(func(key, value []byte) error {
+			if !confstate.OwnsKey(key) {
+				return put(key, value)
+			}
+			raft.Put(key, value)
+			return nil
+		})
+		at, positionErr := confstate.TakeCopyPosition(raft)
+		old, membersErr := confstate.ReadMembership(raft)
+		term = firstTerm(at, r.ID)
+		confstate.EndedEra{Era: old.Era, LastTerm: at.Term, LastIndex: at.Index, NextEraFirstTerm: term}.AppendToState(raft)
+		return at.Index + at.PendingWrites + 1, term, cmp.Or(err, positionErr, membersErr, confstate.SingleVoter(r.ID, box, era).Write(raft), putAll(raft, put))
+	})
+}
+
+type putFunc = func(key, value []byte) error
+
+func putAll(r kv.Reader, put putFunc) error {
+	for key, value := range r.Scan(nil, nil) {
+		if err := put(bytes.Clone(key), value); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// createReplica creates a replica's state file atomically.
+func createReplica(r *replicadir.Replica, fill func(putFunc) (index, term uint64, err error)) error {
+	temp := r.StatePath + statedir.SuffixNew
+	if err := (vfs.OS{}).MkdirAll(filepath.Dir(temp)); err != nil {
+		return err
+	} else if err := kv.WriteFile(temp, fill); err != nil {
+		return err
+	}
+	return r.CreateFromStateFile(temp)
 }

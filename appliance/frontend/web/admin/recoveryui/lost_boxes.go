@@ -37,7 +37,7 @@ func (p *Pages) handleLostBoxesPage(q *page.Request) error {
 	for _, b := range boxes {
 		row := lostBoxRow{describeBox(q, b), declareLostPath(b), q.FormatTime(time.UnixMilli(b.LeftAt)), b.Status == roster.StatusSplitOff}
 		switch {
-		case b.ID == q.BoxID || b.Status == roster.StatusStolen:
+		case b.ID == q.BoxID || b.Status == roster.StatusStolen || b.IsRestoreKey():
 		case b.Status == roster.StatusActive:
 			body.MemberBoxes = append(body.MemberBoxes, row)
 		case !row.HasSplitOff && isReplaced(members, b):

@@ -1,0 +1,530 @@
+//go:build long
+
+package appliancetest_test
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance"
+	"redhen/appliance/account"
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/circle"
+	"redhen/appliance/frontend/page/pagetest"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+	"redhen/appliance/system/backup"
+	"redhen/appliance/system/backup/format"
+	"redhen/appliance/system/backup/rebuild"
+	"redhen/appliance/system/backup/usb/usbtest"
+	"redhen/board/disk/fscrypt"
+	"redhen/board/disk/fscrypt/fscrypttest"
+	"redhen/board/removable"
+	"redhen/provision/ident"
+	"redhen/provision/roster"
+	"redhen/provision/statedir"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/datakind"
+	"redhen/raftnode/fsm/placement"
+)
+
+// restoration restores a backup onto a stopped box, as "redhen backup restore" does.
+type restoration struct {
+	*testing.T
+	rebuild.Box
+	backup *rebuild.Backup
+}
+
+func newRestoration(t *testing.T, from backupDirectory, stateDir string) *restoration {
+	code, err := format.ParseCode(from.code)
+	must(t, err)
+	b, err := rebuild.OpenDir(t.Context(), filepath.Dir(from.path), code)
+	must(t, err)
+	key, err := ident.NewKey(nil)
+	must(t, err)
+	return &restoration{t, rebuild.Box{
+		StateDir: stateDir, Key: key, Hasher: account.NewHasher(account.HashCost{Passes: 1, MemoryKiB: 8}), Fscrypt: fscrypttest.Fake{},
+		FreeSpace: func() (int64, error) { return 1 << 40, nil },
+	}, b}
+}
+
+func asKeeper(login string) rebuild.Request {
+	return rebuild.Request{Keeper: appliancetest.UserFor(login)}
+}
+
+func (r *restoration) prepare(s format.Snapshot, request rebuild.Request) error {
+	c, err := r.backup.ReadCircle(r.Context(), s)
+	if err != nil {
+		return err
+	}
+	return r.Prepare(r.Context(), c, request)
+}
+
+func (r *restoration) download(source format.Source) (rebuild.Losses, error) {
+	return r.Download(r.Context(), source, func(int) {})
+}
+
+// restoreOntoNewBox restores the newest backup, and starts the box, which finishes the restore.
+func restoreOntoNewBox(t *testing.T, w *appliancetest.Env, name string, from backupDirectory, request rebuild.Request) *appliancetest.Box {
+	t.Helper()
+	b := w.AddStoppedBox(name, "", w.Net.AddMachine())
+	r := newRestoration(t, from, b.StateDir)
+	must(t, r.prepare(r.backup.Newest(), request))
+	if losses, err := r.download(r.backup.Source); err != nil || losses.Count > 0 {
+		t.Fatalf("restore: %+v, %v", losses, err)
+	}
+	b.KeeperLogin = request.Keeper.LoginName
+	b.Start()
+	b.WaitSettled()
+	return b
+}
+
+func destroyAll(w *appliancetest.Env) {
+	for _, b := range w.Boxes() {
+		b.Destroy()
+	}
+}
+
+func wantRefusalCode(t *testing.T, err error, code string) {
+	t.Helper()
+	if e, ok := errors.AsType[*i18n.Error](err); !ok || e.Code() != code {
+		t.Fatalf("the error is %v; want %s", err, code)
+	}
+}
+
+func TestKinds_Restore(t *testing.T) {
+	withDatedCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+		t, sam := v.t, newSampleOwner(v.t, boxes[0], "sam").createSamples()
+		sam.recordStates()
+		dir := addBackupDirectory(t, boxes[0])
+		must(t, boxes[0].Backups().Run(t.Context(), dir.path))
+		destroyAll(v.Env)
+		restored := restoreOntoNewBox(t, v.Env, "new", dir, asKeeper("anna"))
+		sam.settle(restored)
+		for _, k := range datakind.All() {
+			// A login link ends with the box that has issued it, and the secret is encrypted for the new box.
+			sam.want(restored, k, cmp.Or(map[*datakind.Kind]datakind.Effect{datakind.LoginLinks: datakind.Ended, datakind.CircleSecret: datakind.Replaced}[k], datakind.Kept))
+		}
+		if targets := restored.Backups().Targets(); len(targets) != 1 || targets[0].Path != dir.path || targets[0].Box != restored.ID() {
+			t.Errorf("the targets are %+v; want only the source of the restore", targets)
+		}
+		anna := restored.LoggedInBrowser("anna")
+		anna.Get("/circle/lost").WantText("Mill Lane").WantNo(pagetest.Verbatim("Backup "))
+		anna.Get("/circle/log").WantNo(pagetest.Verbatim("Backup " + restoreKeyOf(t, restored).ID.Short()))
+	})
+}
+
+func restoreKeyOf(t *testing.T, b *appliancetest.Box) roster.Box {
+	all := b.Circle().Roster().AllBoxes()
+	i := slices.IndexFunc(all, roster.Box.IsRestoreKey)
+	if i < 0 {
+		t.Fatal("the roster has no restore key")
+	}
+	return all[i]
+}
+
+// The box that makes the backup has no copy of at least one of the four keepers' spaces.
+func TestRestore_FourBoxesByHeirThenAgainByKeeper(t *testing.T) {
+	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
+		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
+		files := map[string][]byte{"anna": randomBytes(1, 2<<20+5)}
+		for i, keeper := range []string{"bela", "cleo", "dora"} {
+			w.StartBox("box"+keeper, keeper+" house", w.Net.AddMachine()).Join(mill, keeper)
+			files[keeper] = randomBytes(byte(i+2), 30_000)
+		}
+		w.WaitSettled()
+		for _, b := range w.Boxes() {
+			b.MustWrite(b.KeeperLogin, "/file", files[b.KeeperLogin])
+		}
+		w.WaitSettled()
+		dir := addBackupDirectory(t, mill)
+		mustRunBackup(t, mill)
+		stolen := w.Boxes()[1].ID()
+		destroyAll(w)
+
+		request := rebuild.Request{Keeper: appliancetest.UserFor("heir"), IsHeir: true, Stolen: []string{"Bela House"}}
+		request.Place.HouseName = " New Street "
+		first := restoreOntoNewBox(t, w, "first", dir, request)
+		files["heir"] = oneChunkFile()
+		first.MustWrite("heir", "/file", files["heir"])
+		if box, _ := first.Circle().Roster().Box(stolen); box.Status != roster.StatusStolen || first.BoxInfo().HouseName != "New Street" {
+			t.Errorf("the stolen box is %s, and the house is %q", box.Status, first.BoxInfo().HouseName)
+		}
+		first.Crash()
+		first.Start()
+		friend := w.StartBox("friend", "Friend Street", w.Net.AddMachine())
+		friend.Join(first, "finn")
+		w.WaitForReplication(2, 5*time.Minute)
+		for login, want := range files {
+			friend.MustHaveFile(login, "/file", want)
+		}
+		w.WaitUntil("the theft replaces the backup code", 10*time.Minute, func() bool { return first.Backups().CodeState() == status.BackupCodeReplaced })
+		mustRunBackup(t, first)
+		code, err := first.Backups().Code("")
+		must(t, err)
+		destroyAll(w)
+
+		dir.code = code.String()
+		second := restoreOntoNewBox(t, w, "second", dir, rebuild.Request{Keeper: appliancetest.UserFor("finn")})
+		for login, want := range files {
+			second.MustHaveFile(login, "/file", want)
+		}
+		if info := second.BoxInfo(); info.Name != "friend" || info.HouseName != "Friend Street" {
+			t.Errorf("the box is %s at %s; want the names of the keeper's old box", info.Name, info.HouseName)
+		}
+	})
+}
+
+func TestRestore_EarlierDateKeepsNewestCodeAndWarnsSyncClients(t *testing.T) {
+	withDatedCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+		t, mill := v.t, boxes[0]
+		space := readCircleState(t, mill, func(v circlestate.View) ident.ShardID { a, _ := v.AccountByName("robin"); return a.PersonalSpace })
+		tokenAfter := func(path string) raftnode.ReadToken {
+			mill.MustWrite("robin", path, []byte(path))
+			token, err := mill.RaftNode().Space(space).ReadToken(t.Context())
+			must(t, err)
+			return token
+		}
+		kept, dir := tokenAfter("/old"), addBackupDirectory(t, mill)
+		mustRunBackup(t, mill)
+		lost, fingerprint := tokenAfter("/new"), fetchDataFingerprint(t, mill)
+		code, err := mill.Backups().ReplaceCode(t.Context(), "")
+		must(t, err)
+		mustRunBackup(t, mill)
+		destroyAll(v.Env)
+
+		dir.code = code.String()
+		b := v.AddStoppedBox("new", "", v.Net.AddMachine())
+		r := newRestoration(t, dir, b.StateDir)
+		must(t, r.prepare(r.backup.Snapshots[0], rebuild.Request{Keeper: circle.UserDetails{Password: appliancetest.PasswordFor("anna")}}))
+		_, err = r.download(r.backup.Source)
+		must(t, err)
+		b.Start()
+		if fetchDataFingerprint(t, b) == fingerprint {
+			t.Error("the first sync client is not told about the restore")
+		}
+		for i := range 5 { // takes the log past the index of the lost token
+			b.MustWrite("robin", "/later", []byte{byte(i)})
+		}
+		if k, l := b.RaftNode().Space(space).CheckReadToken(t.Context(), kept), b.RaftNode().Space(space).CheckReadToken(t.Context(), lost); k != nil || !errors.Is(l, raftnode.ErrTokenLost) {
+			t.Errorf("a token from before the backup gives %v, and a later one %v", k, l)
+		}
+		if now, _ := b.Backups().Code(""); now != code {
+			t.Error("the restore has brought back a replaced backup code")
+		}
+	})
+}
+
+func TestRestore_OldBoxRejoinsWithItsNewerFiles(t *testing.T) {
+	for name, keepers := range map[string][]string{"only box": {"anna"}, "one of two, forked": {"anna", "bela"}} {
+		t.Run(name, func(t *testing.T) {
+			withDatedCircle(t, keepers, func(v webCircleEnv, boxes []*appliancetest.Box) {
+				t, old, newer := v.t, boxes[0], oneChunkFile()
+				old.MustWrite("anna", "/before", []byte("before"))
+				dir := addBackupDirectory(t, old)
+				mustRunBackup(t, old)
+				old.MustWrite("anna", "/newer", newer)
+				if len(boxes) > 1 {
+					must(t, old.Circle().RenameBoxAndHouse(t.Context(), mustAccountID(t, old, "anna"), "Mill Lane", "attic"))
+					boxes[1].Destroy()
+				}
+				old.Stop()
+				restored := restoreOntoNewBox(t, v.Env, "new", dir, asKeeper("anna"))
+				restored.MustWrite("anna", "/after", []byte("after"))
+				old.Start()
+
+				stranger := startBoxWithCircle(v.Env, "other", "Elsewhere", "Ducks", "otto", v.Net.AddMachine())
+				anna := old.LoggedInBrowser("anna")
+				anna.PostWithPassword("/box/rejoin", "anna", "ticket", stranger.CreateTicket()).WantText("@rebuild.error.not-restored")
+				stranger.Destroy()
+				anna.PostForm("/box/rejoin", "ticket", restored.CreateTicket(), "password", "wrong").WantNo("@rebuild.rejoin.done")
+				anna.PostWithPassword("/box/rejoin", "anna", "ticket", restored.CreateTicket()).WantText("@rebuild.rejoin.done")
+				v.WaitUntil("the old box asks", time.Minute, func() bool { return len(restored.RejoinManager().PendingRequests()) > 0 })
+				must(t, restored.RejoinManager().Approve(t.Context(), old.ID()))
+				v.WaitUntil("the old box yields", time.Minute, func() bool { return len(old.Log.LinesContaining("merge scheduled")) > 0 })
+				old.Stop()
+				old.Start()
+				for _, b := range []*appliancetest.Box{restored, old} {
+					b.WaitForFile("anna", "/newer", newer, 5*time.Minute)
+					b.WaitForFile("anna", "/after", []byte("after"), 5*time.Minute)
+					b.MustHaveFile("anna", "/before", []byte("before"))
+				}
+			})
+		})
+	}
+}
+
+// faultySource calls before for each object, and fails if that does.
+type faultySource struct {
+	format.Source
+	before func(format.Name) error
+}
+
+func (s faultySource) Get(ctx context.Context, name format.Name) ([]byte, error) {
+	if err := s.before(name); err != nil {
+		return nil, err
+	}
+	return s.Source.Get(ctx, name)
+}
+
+// withBackup runs fn after the only box of a circle has backed up the files and burnt.
+func withBackup(t *testing.T, files map[string][]byte, fn func(t *testing.T, w *appliancetest.Env, dir backupDirectory)) {
+	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
+		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
+		for path, content := range files {
+			mill.MustWrite("anna", path, content)
+		}
+		dir := addBackupDirectory(t, mill)
+		mustRunBackup(t, mill)
+		destroyAll(w)
+		fn(t, w, dir)
+	})
+}
+
+func stagedChunks(r *restoration) []string {
+	found, _ := filepath.Glob(filepath.Join(r.StateDir, statedir.RestoreDir, statedir.ChunksDir, "*", "*"))
+	return found
+}
+
+func TestRestore_SurvivesPowerCuts(t *testing.T) {
+	files := map[string][]byte{"/a": oneChunkFile(), "/b": oneChunkFile(), "/c": oneChunkFile()}
+	withBackup(t, files, func(t *testing.T, w *appliancetest.Env, dir backupDirectory) {
+		b := w.AddStoppedBox("new", "", w.Net.AddMachine())
+		r, errCut := newRestoration(t, dir, b.StateDir), errors.New("power cut")
+		must(t, r.prepare(r.backup.Newest(), asKeeper("anna")))
+		for limit := int32(0); ; limit++ {
+			var reads atomic.Int32
+			_, err := r.download(faultySource{r.backup.Source, func(format.Name) error { return map[bool]error{true: errCut}[reads.Add(1) > limit] }})
+			if err == nil {
+				break
+			} else if finished, finishErr := r.Finish(); !errors.Is(err, errCut) || finished || finishErr != nil || r.CheckBlank() != nil {
+				t.Fatalf("after %d objects: %v; finished: %v, %v; blank: %v", limit, err, finished, finishErr, r.CheckBlank())
+			}
+			for _, path := range stagedChunks(r) { // no chunk has been synced
+				must(t, os.WriteFile(path, make([]byte, 20_000), 0o600))
+			}
+		}
+		staged := t.TempDir()
+		must(t, os.CopyFS(staged, os.DirFS(b.StateDir)))
+		moves := [][2]string{{"restore/ready", "restore/switching"}, {"restore/box.key", "box.key"}, {"restore/spare.key", "spare.key"}, {"restore/chunks", "chunks"}, {"restore/shards", "shards"}}
+		for done := range len(moves) + 1 {
+			must(t, errors.Join(os.RemoveAll(b.StateDir), os.CopyFS(b.StateDir, os.DirFS(staged))))
+			for _, m := range moves[:done] {
+				must(t, os.Rename(filepath.Join(b.StateDir, m[0]), filepath.Join(b.StateDir, m[1])))
+			}
+			b.Start()
+			for path, want := range files {
+				b.MustHaveFile("anna", path, want)
+			}
+			b.Stop()
+		}
+		wantRefusalCode(t, r.prepare(r.backup.Newest(), asKeeper("anna")), "restore-not-blank")
+	})
+}
+
+func TestRestore_ResumesWithoutDownloadingAgain(t *testing.T) {
+	withBackup(t, map[string][]byte{"/video": randomBytes(1, 20<<20)}, func(t *testing.T, w *appliancetest.Env, dir backupDirectory) {
+		r := newRestoration(t, dir, t.TempDir())
+		must(t, r.prepare(r.backup.Newest(), asKeeper("anna")))
+		var reads atomic.Int32
+		slow := faultySource{r.backup.Source, func(format.Name) error {
+			if time.Sleep(40 * time.Second); reads.Add(1) > 16 {
+				return fs.ErrPermission
+			}
+			return nil
+		}}
+		if _, err := r.download(slow); !errors.Is(err, fs.ErrPermission) {
+			t.Fatal(err)
+		}
+		have := len(stagedChunks(r))
+		must(t, r.prepare(r.backup.Newest(), asKeeper("anna")))
+		reads.Store(0)
+		_, err := r.download(faultySource{r.backup.Source, func(format.Name) error { reads.Add(1); return nil }})
+		if must(t, err); have < 8 || len(stagedChunks(r)) != 20 || int(reads.Load()) > 20-have+4 { // the index and the state have two objects each
+			t.Errorf("with %d of %d chunks, the second attempt read %d objects", have, len(stagedChunks(r)), reads.Load())
+		}
+	})
+}
+
+func TestRestore_ExplainsEachFailure(t *testing.T) {
+	files := map[string][]byte{"/damaged": randomBytes(1, 200_000), "/missing": randomBytes(2, 400_000), "/intact": oneChunkFile(), "/small": []byte("small")}
+	withBackup(t, files, func(t *testing.T, w *appliancetest.Env, dir backupDirectory) {
+		b := w.AddStoppedBox("new", "", w.Net.AddMachine())
+		r := newRestoration(t, dir, b.StateDir)
+		newest := r.backup.Newest()
+		_, err := rebuild.OpenDir(t.Context(), dir.path, format.NewKeys().Code())
+		wantRefusalCode(t, err, "backup-wrong-code")
+		wantRefusalCode(t, r.prepare(newest, asKeeper("nobody")), "restore-wrong-password")
+		wantRefusalCode(t, r.prepare(newest, rebuild.Request{Keeper: circle.UserDetails{LoginName: "anna", Password: "forgotten"}}), "restore-wrong-password")
+		wantRefusalCode(t, r.prepare(newest, rebuild.Request{Keeper: appliancetest.UserFor("anna"), IsHeir: true}), string(circlestate.NameTaken))
+		wantRefusalCode(t, r.prepare(newest, rebuild.Request{Keeper: appliancetest.UserFor("anna"), Stolen: []string{"shed"}}), "restore-no-box")
+		tooNew := newest
+		tooNew.FormatLevel = 99
+		wantRefusalCode(t, r.prepare(tooNew, asKeeper("anna")), "restore-too-new")
+		small := *r
+		small.FreeSpace = func() (int64, error) { return 64<<20 + 500_000, nil }
+		wantRefusalCode(t, small.prepare(newest, asKeeper("anna")), "restore-no-room")
+
+		must(t, r.prepare(newest, asKeeper("anna")))
+		_, err = r.download(faultySource{r.backup.Source, func(format.Name) error { return fs.ErrNotExist }})
+		wantRefusalCode(t, err, "restore-other-date")
+		var reads atomic.Int32
+		_, err = r.download(faultySource{r.backup.Source, func(format.Name) error {
+			if reads.Add(1) == 5 { // the first chunk
+				return errors.Join(os.Rename(dir.path, dir.path+".unplugged"), fs.ErrNotExist)
+			}
+			return nil
+		}})
+		wantRefusalCode(t, err, "restore-source-gone")
+		must(t, os.Rename(dir.path+".unplugged", dir.path))
+
+		objects, _ := filepath.Glob(filepath.Join(dir.path, "objects", "*", "*"))
+		for _, path := range objects {
+			if info, _ := os.Stat(path); info.Size() > 400_000 {
+				must(t, os.Remove(path))
+			} else if info.Size() > 200_000 {
+				must(t, os.Truncate(path, 1000))
+			}
+		}
+		for _, path := range stagedChunks(r) {
+			must(t, os.Remove(path))
+		}
+		losses, err := r.download(r.backup.Source)
+		if must(t, err); losses.Count != 2 || !slices.Equal(losses.Paths, []string{"anna/damaged", "anna/missing"}) {
+			t.Errorf("the losses are %+v", losses)
+		}
+		b.Start()
+		b.MustHaveFile("anna", "/intact", files["/intact"])
+		b.MustHaveFile("anna", "/small", files["/small"])
+		b.LoggedInBrowser("anna").WaitForText("/", "damaged")
+	})
+}
+
+func TestRestore_SpaceWithoutStateComesBackEmpty(t *testing.T) {
+	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
+		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
+		oak := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
+		oak.Join(mill, "bela")
+		dir, id := addBackupDirectory(t, mill), ident.NewShardID()
+		w.WaitSettled()
+		_, err := mill.RaftNode().ProposeCommand(t.Context(), circlestate.Command{CreateSpace: &circlestate.SpaceSpec{
+			Space:    circlestate.Space{ID: id, Name: "far", OwnerID: mustAccountID(t, mill, "bela"), DesiredCopyCount: 1},
+			Replicas: []placement.Replica{{ID: 1, Box: oak.ID(), Role: placement.Voter}},
+		}})
+		must(t, err)
+		oak.Destroy()
+		time.Sleep(time.Minute)
+		_, _ = runAllBackups(t, mill) // may report the offline space
+		destroyAll(w)
+
+		b := w.AddStoppedBox("new", "", w.Net.AddMachine())
+		r := newRestoration(t, dir, b.StateDir)
+		must(t, r.prepare(r.backup.Newest(), asKeeper("bela")))
+		if losses, err := r.download(r.backup.Source); err != nil || !slices.Equal(losses.Paths, []string{"far/"}) {
+			t.Fatalf("the losses are %+v, %v", losses, err)
+		}
+		b.Start()
+		b.WaitSettled()
+		if _, _, err := b.RaftNode().Space(id).Write(t.Context(), mustAccountID(t, b, "bela"), catalog.Op{Kind: catalog.Mkdir, Name: "folder"}, 0); err != nil {
+			t.Errorf("the empty space refuses a write: %v", err)
+		}
+	})
+}
+
+// An encrypted circle of two returns from a USB disk through the pages, on a box that restarts by itself.
+func TestRestore_PagesRestoreEncryptedCircleFromUSBDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		usb, disk, photo := &usbtest.Hardware{}, t.TempDir(), oneChunkFile()
+		w := appliancetest.New(t, appliancetest.Config{EnableWebUI: true, Encryption: true, ModifyConfig: func(b *appliancetest.Box, cfg *appliance.Config) {
+			if cfg.USBHardware = usb; b.Name == "plain" {
+				cfg.Fscrypt = fscrypttest.Fake{Unsupported: fscrypt.ErrUnsupportedFileSystem}
+			}
+		}})
+		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
+		mill.MustWrite("anna", "/photo", photo)
+		mill.TurnLockingOn()
+		dir := backupDirectory{t, filepath.Join(disk, "redhen-backup", "henhouse"), ""}
+		_, err := mill.Backups().Add(t.Context(), backup.Target{Kind: backup.Directory, Path: dir.path})
+		must(t, err)
+		mustRunBackup(t, mill)
+		code, _ := mill.Backups().Code("")
+		destroyAll(w)
+
+		open := func(b *appliancetest.Box) pagetest.Response {
+			form := b.NewBrowser().Get("/").Click("@rebuild.title").WantText("@rebuild.warning", "@rebuild.source.disk|name=Holiday")
+			form.Submit("@rebuild.continue", "disk", "Holiday", "backup-code", format.NewKeys().Code().String()).WantText("@backup-format.wrong-code")
+			form.Submit("@rebuild.continue", "disk", "Holiday", "backup-code", "1234").WantText("@backup-format.mistyped-code")
+			return form.Submit("@rebuild.continue", "disk", "Holiday", "backup-code", " "+strings.ToUpper(code.String())).WantText("@rebuild.choice|circle=Henhouse")
+		}
+		usb.PlugIn("Holiday", removable.ExFAT, disk)
+		plain := w.StartBox("plain", "", w.Net.AddMachine())
+		open(plain).Submit("@rebuild.button", "login", "anna", "password", appliancetest.PasswordFor("anna")).WantText("@rebuild.error.cannot-encrypt", "@rebuild.unencrypted")
+		if staged, _ := filepath.Glob(filepath.Join(plain.StateDir, statedir.RestoreDir, "*")); len(staged) != 1 {
+			t.Errorf("a box that cannot encrypt has staged %q besides its lock", staged)
+		}
+		plain.Destroy()
+
+		b := w.StartBox("new", "New Street", w.Net.AddMachine())
+		choice := open(b)
+		choice.Submit("@rebuild.button", "login", "anna", "password", "forgotten").WantText("@rebuild.error.wrong-password|keepers=anna")
+		objects := filepath.Join(dir.path, "objects")
+		hidden, _ := filepath.Glob(filepath.Join(objects, "*", "*"))
+		hidden = slices.DeleteFunc(hidden, func(path string) bool { info, _ := os.Stat(path); return info.Size() < 20_000 || info.Size() > 21_000 })
+		must(t, errors.Join(os.Rename(hidden[0], hidden[0]+".away"), os.Mkdir(hidden[0], 0o700))) // an error of the disk
+		choice.Click("@rebuild.heir.link").Submit("@rebuild.button", "person", "Hanna Heir", "password", appliancetest.PasswordFor("hanna")).WantText("@rebuild.progress|circle=Henhouse")
+		b.NewBrowser().PostForm("/restore", "folder", disk, "backup-code", code.String()).WantText("@rebuild.progress.text")
+		b.Crash()
+		must(t, fscrypttest.Fake{}.Lock(filepath.Join(b.StateDir, statedir.RestoreDir, statedir.EncryptedDir)))
+		b.Start()
+		b.NewBrowser().WaitForText("/restore", "@rebuild.progress|circle=Henhouse")
+		must(t, errors.Join(os.Remove(hidden[0]), os.Rename(hidden[0]+".away", hidden[0])))
+		w.WaitUntil("the box is restored", 2*time.Minute, func() bool { return b.IsOpen() && b.Circle().IsClaimed() })
+		b.WaitSettled()
+		b.NewBrowser().Get("/restore").Find("button", "@login.button")
+		b.MustHaveFile("anna", "/photo", photo)
+		b.Crash()
+		b.Start()
+		b.WaitOpen()
+		hanna := b.LoggedInBrowser("hanna")
+		hanna.Get("/").WantText("@rebuild.review", "@rebuild.review.keeper")
+		hanna.PostForm("/me/restored").WantNo("@rebuild.review")
+		b.LoggedInBrowser("anna").Get("/").WantText("@rebuild.review")
+		if targets := b.Backups().Targets(); len(targets) != 1 || targets[0].Kind != backup.Disk || targets[0].Box != b.ID() {
+			t.Errorf("the targets are %+v; want only the disk", targets)
+		}
+		if archives, _ := filepath.Glob(filepath.Join(b.StateDir, "*", statedir.PreResetDirPrefix+"*")); statedir.DataDir(b.StateDir) == b.StateDir || len(archives) > 0 {
+			t.Errorf("the box is not encrypted, or has archived %q", archives)
+		}
+	})
+}
+
+func TestRestore_PagesNeedTheSetupCodeAndYieldToAClaim(t *testing.T) {
+	withBackup(t, nil, func(t *testing.T, w *appliancetest.Env, dir backupDirectory) {
+		b := w.StartBox("new", "New Street", w.Net.AddMachine())
+		time.Sleep(2 * time.Hour)
+		browser := b.NewBrowser()
+		browser.PostForm("/restore", "folder", dir.path, "backup-code", dir.code).WantText("@field.code").WantNo("@rebuild.login")
+		choice := browser.PostForm("/restore", "folder", dir.path, "backup-code", dir.code, "code", b.BoxInfo().ClaimCode).WantText("@rebuild.choice|circle=Henhouse")
+		browser.Get("/restore/guessed").WantNo("@rebuild.login")
+		browser.PostForm("/restore/cancel").WantText("@field.code")
+		b.CreateCircle("Ducks", "otto")
+		choice.Submit("@rebuild.button", "login", "anna", "password", appliancetest.PasswordFor("anna")).WantNo("@rebuild.progress.text")
+		b.Stop()
+		b.Start()
+		if name := b.Circle().Roster().Name(); name != "Ducks" {
+			t.Errorf("the box is in %s", name)
+		}
+	})
+}

@@ -1,0 +1,99 @@
+package appliance
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"redhen/appliance/account"
+	"redhen/appliance/frontend/web/admin/restoreui"
+	"redhen/appliance/i18n"
+	"redhen/appliance/system/backup"
+	"redhen/appliance/system/backup/format"
+	"redhen/appliance/system/backup/rebuild"
+	"redhen/provision/pair"
+	"redhen/provision/pair/ticket"
+)
+
+// restoreFeature restores a circle from a backup onto a blank box.
+func (a *Appliance) restoreFeature() feature {
+	box := rebuild.Box{StateDir: a.cfg.StateDir, Key: a.boxIdentity.Key, Hasher: account.NewHasher(a.cfg.PasswordHashCost), Fscrypt: a.cfg.Fscrypt, FreeSpace: a.freeSpace}
+	m := &rebuild.Manager{Box: box, Open: a.openBackupToRestore, IsClaimed: a.circle.WasEverClaimed, Logger: a.log}
+	isGift := func() bool { s := a.firstBoot.State(); return s.IsGift && !s.HasClaimCode || s.IsGiftJoining() }
+	return feature{
+		pages:    a.pagesWithKey(&restoreui.Pages{Manager: m, Records: rebuild.Records{Vault: a.gateway.Vault}, Disks: a.usbDisks, ClaimGuard: a.claimGuard, IsGift: isGift, Rejoin: a.rejoinRestoredCircle}),
+		services: []service{{name: "restore", run: m.Run}, {name: "restored targets", run: a.replaceLostTargets}},
+	}
+}
+
+// finishRestore switches a blank box to the circle that it has downloaded, if there is one.
+func (a *Appliance) finishRestore() error {
+	if finished, err := (rebuild.Box{StateDir: a.cfg.StateDir, Fscrypt: a.cfg.Fscrypt}).Finish(); err != nil || !finished {
+		return err
+	}
+	useClearKey(a.cfg)
+	return nil
+}
+
+func (a *Appliance) openBackupToRestore(ctx context.Context, at rebuild.Location, code format.Code, onWords func([]pair.VerificationWord)) (*rebuild.Backup, error) {
+	if at.VolumeID == "" || a.usbDisks == nil {
+		return rebuild.OpenDir(ctx, at.Dir, code)
+	}
+	disk, err := a.usbDisks.Mount(at.VolumeID, false)
+	if err != nil {
+		return nil, err
+	}
+	b, err := rebuild.OpenDir(ctx, disk.Path, code)
+	if err != nil {
+		return nil, errors.Join(disk.Close(), err)
+	}
+	b.Location, b.Close = at, disk.Close
+	return b, nil
+}
+
+// replaceLostTargets runs once after a restore. It makes the box back up to the directory or disk that
+// it was restored from, and removes the other ones, which no box has any more.
+func (a *Appliance) replaceLostTargets(ctx context.Context) error {
+	records := rebuild.Records{Vault: a.gateway.Vault}
+	if !a.circle.IsClaimed() || a.raftNode.WaitCircleStateApplied(ctx) != nil || records.Get().Source == nil {
+		return nil
+	}
+	source, err := *records.Get().Source, error(nil)
+	t := backup.Target{Kind: backup.Directory, Path: source.Dir}
+	for _, old := range a.backups.Targets() {
+		if old.VolumeID != "" && old.VolumeID == source.VolumeID {
+			t.Name = old.Name
+		}
+	}
+	if source.VolumeID != "" {
+		t.Kind, t.VolumeID, t.Name = backup.Disk, source.VolumeID, cmp.Or(t.Name, "USB")
+	}
+	if source != (rebuild.Location{}) {
+		_, err = a.backups.Add(ctx, t)
+	}
+	for _, old := range a.backups.Targets() { // after an error they stay, and report that their box has left
+		if err == nil && old.Box != "" && !a.circle.Roster().IsActive(old.Box) {
+			err = a.backups.Remove(ctx, old.ID, a.ownRosterEntry().KeeperID)
+		}
+	}
+	if err = errors.Join(err, records.Update(ctx, func(r *rebuild.Record) { r.Source = nil })); err != nil {
+		a.log.Warn("cannot continue the backups after the restore", "err", err)
+	}
+	return nil
+}
+
+// rejoinRestoredCircle makes this box ask to rejoin through the box that has issued a ticket.
+func (a *Appliance) rejoinRestoredCircle(ctx context.Context, ticketText string) error {
+	t, err := ticket.Parse(ticketText)
+	if err != nil {
+		return err
+	}
+	j := pair.Joiner{Host: a.p2pHost, Ticket: t, Logger: a.log}
+	if pair.FindInviter(ctx, j) != nil {
+		err = i18n.Conflict("restored-box-offline", "rebuild.error.unreachable")
+	} else if err = a.rejoinManager.FollowRestored(ctx, t.InviterID); err == nil {
+		return nil // the connection is needed until the restored box counts as a member
+	}
+	pair.DisconnectInviter(j)
+	return err
+}

@@ -1,0 +1,260 @@
+// Package restoreui serves the pages on which a blank box restores a circle from a backup, the reminder
+// to review credentials afterwards, and the page on which an old box rejoins the restored circle.
+package restoreui
+
+import (
+	"cmp"
+	"context"
+	"embed"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"redhen/appliance/account"
+	"redhen/appliance/circle"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
+	"redhen/appliance/system/backup/format"
+	"redhen/appliance/system/backup/rebuild"
+	"redhen/appliance/system/backup/usb"
+)
+
+//go:embed templates
+var templates embed.FS
+
+// reminderPeriod is how long users are reminded to review their credentials.
+const reminderPeriod = 90 * 24 * time.Hour
+
+// Pages serves the pages. All fields but Disks are required.
+type Pages struct {
+	Manager    *rebuild.Manager
+	Records    rebuild.Records
+	Disks      *usb.Disks
+	ClaimGuard page.ClaimGuard
+	IsGift     func() bool // the box is about to join its giver's circle
+	// Rejoin makes this box ask to rejoin the restored circle that has issued a ticket.
+	Rejoin func(ctx context.Context, ticket string) error
+}
+
+// Routes returns the handlers and templates of the pages.
+func (p *Pages) Routes() page.Routes {
+	blank := map[string]page.Handler{
+		"GET /restore":         page.WithForm(p.renderSource),
+		"POST /restore/ticket": page.WithForm(p.renderSource),
+		"POST /restore/photo":  p.handlePhoto,
+		"POST /restore":        page.WithForm(p.handleSource),
+		"GET /restore/{id}":    page.WithForm(p.handleChoice),
+		"POST /restore/{id}":   page.WithForm(p.handleChoice),
+		"POST /restore/cancel": page.WithForm(p.handleCancel),
+		"GET /live/restore":    p.handleLive,
+	}
+	for pattern, handle := range blank {
+		blank[pattern] = func(q *page.Request) error {
+			if !p.Manager.IsClaimed() && !p.IsGift() {
+				return handle(q)
+			}
+			q.Redirect("/")
+			return nil
+		}
+	}
+	return page.Routes{
+		Templates: templates, Sessionless: blank, Cards: page.Cards{page.CardsSecurity: p.actionCards},
+		Authenticated: map[string]page.Handler{"POST /me/restored": page.WithCommitTimeout(p.handleReviewed)},
+		BoxKeeper:     map[string]page.Handler{"GET /box/rejoin": page.WithForm(p.handleRejoin), "POST /box/rejoin": page.WithForm(p.handleRejoin)},
+	}
+}
+
+// body is the template data of the pages of a blank box.
+type body struct {
+	rebuild.Status
+	NeedsSetupCode bool
+	ErrorText      string
+	HasUSB         bool
+	Disks          []usb.Volume
+	Circle         *rebuild.Circle
+	Dates, Boxes   []option
+	CannotEncrypt  bool
+}
+
+type option struct {
+	Value, Text string
+	Selected    bool
+}
+
+func (p *Pages) newBody(q *page.Request) body {
+	b := body{Status: p.Manager.Status(), NeedsSetupCode: p.ClaimGuard.NeedsCode(q.ClientAddr()), HasUSB: p.Disks != nil}
+	if b.ID != cmp.Or(q.R.PathValue("id"), q.R.FormValue("id")) {
+		b.Status = rebuild.Status{} // somebody else's attempt
+	}
+	if b.CircleName != "" && b.Err != nil {
+		b.ErrorText = q.ErrorMessage(b.Err)
+	}
+	return b
+}
+
+func render(q *page.Request, name string, f *page.Form, b body) error {
+	return q.Render(name, page.Page{Title: q.Translate("rebuild.title"), Form: f, Body: b, AutoUpdates: name == "restore-progress"})
+}
+
+// renderSource asks for the backup and its code, or shows the progress of a download.
+func (p *Pages) renderSource(q *page.Request, f *page.Form) error {
+	b := p.newBody(q)
+	if b.CircleName != "" {
+		return render(q, "restore-progress", f, b)
+	} else if p.Disks != nil {
+		b.Disks = slices.DeleteFunc(p.Disks.Volumes(), func(v usb.Volume) bool { return len(v.Backups) == 0 })
+	}
+	return render(q, "restore-source", f, b)
+}
+
+func (p *Pages) handlePhoto(q *page.Request) error {
+	f, text := q.ParseQRPhotoForm()
+	f.Values["ticket"] = cmp.Or(text, f.Get("ticket"))
+	return p.renderSource(q, f)
+}
+
+func (p *Pages) handleSource(q *page.Request, f *page.Form) error {
+	at := rebuild.Location{Ticket: f.Get("ticket")}
+	if at.Ticket == "" {
+		if at.Dir = f.Get("folder"); at.Dir == "" {
+			at.VolumeID = f.Get("disk")
+		}
+	}
+	if at == (rebuild.Location{}) {
+		f.Error = q.Translate("rebuild.source.none")
+	}
+	code, err := format.ParseCode(f.Get("backup-code"))
+	if f.Require("backup-code") && err != nil {
+		f.AddError("backup-code", "rebuild.text", "text", q.ErrorMessage(err))
+	}
+	if f.Failed() {
+		return p.renderSource(q, f)
+	}
+	var id string
+	if err = p.ClaimGuard.Check(q.ClientAddr(), f.Get("code")); err == nil {
+		id, err = p.Manager.Connect(at, code)
+	}
+	if err == nil { // a disk answers at once, and the form can then show its error
+		q.WaitUntilVisible(func(context.Context) bool {
+			s := p.Manager.Status()
+			return s.Backup != nil || s.Err != nil || s.Words != nil
+		})
+		err = p.Manager.Status().Err
+	}
+	if err != nil {
+		return q.RenderFormError(f, err, func(f *page.Form) error { return p.renderSource(q, f) }, "code", "ticket")
+	}
+	q.Redirect("/restore/" + id)
+	return nil
+}
+
+// handleChoice asks for the date and the keeper once the backup is open, and starts the download.
+func (p *Pages) handleChoice(q *page.Request, f *page.Form) (err error) {
+	b := p.newBody(q)
+	switch {
+	case b.ID == "":
+		q.Redirect("/restore")
+		return nil
+	case b.Err != nil:
+		f.Values["ticket"], f.Values["folder"], f.Error = b.Location.Ticket, b.Location.Dir, q.ErrorMessage(b.Err)
+		return p.renderSource(q, f)
+	case b.Backup == nil:
+		return render(q, "restore-progress", f, b)
+	}
+	chosen := len(b.Backup.Snapshots) - 1
+	if i, err := strconv.Atoi(q.R.FormValue("backup")); err == nil && i >= 0 && i < chosen {
+		chosen = i
+	}
+	for i, s := range slices.Backward(b.Backup.Snapshots) {
+		b.Dates = append(b.Dates, option{strconv.Itoa(i), q.FormatTime(s.Time) + ", " + q.Translator.FormatBytes(s.Bytes), i == chosen})
+	}
+	f.Values["backup"], f.Values["heir"] = strconv.Itoa(chosen), q.R.FormValue("heir")
+	if b.Circle, err = b.Backup.ReadCircle(q.R.Context(), b.Backup.Snapshots[chosen]); err != nil {
+		f.Error = q.ErrorMessage(err)
+		return render(q, "restore-choice", f, b)
+	}
+	r := rebuild.Request{IsHeir: f.Get("heir") != "", Place: circle.BoxLocation{HouseName: f.Get("house")}, AllowUnencrypted: f.Get("unencrypted") != ""}
+	for _, box := range b.Circle.Roster.ActiveBoxes() {
+		house, _ := b.Circle.Roster.House(box.House)
+		o := option{"stolen-" + string(box.ID), q.Translator.FormatBoxAndHouse(box.Name, house.Name), f.Get("stolen-"+string(box.ID)) != ""}
+		if b.Boxes = append(b.Boxes, o); o.Selected {
+			r.Stolen = append(r.Stolen, string(box.ID))
+		}
+	}
+	if q.R.Method != "POST" || !f.Require("password") || r.IsHeir && !f.Require("person") {
+		return render(q, "restore-choice", f, b)
+	}
+	r.Keeper = circle.UserDetails{FullName: f.Get("person"), LoginName: cmp.Or(f.Get("login"), account.SuggestLoginName(f.Get("person"))), Password: f.Get("password")}
+	if err := p.Manager.Start(q.R.Context(), b.ID, b.Circle, r); err != nil {
+		b.CannotEncrypt = errors.Is(err, rebuild.ErrCannotEncrypt)
+		return q.RenderFormError(f, err, func(f *page.Form) error { return render(q, "restore-choice", f, b) }, "login", "password", "house")
+	}
+	q.Redirect("/restore")
+	return nil
+}
+
+func (p *Pages) handleLive(q *page.Request) error {
+	if b := p.newBody(q); b.CircleName == "" && (b.ID == "" || b.Backup != nil || b.Err != nil) && q.RedirectScriptPoll("/restore") {
+		return nil
+	}
+	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+		html, err := q.RenderFragment("restore-progress", "live", p.newBody(q))
+		return html, nil, err
+	})
+}
+
+func (p *Pages) handleCancel(q *page.Request, f *page.Form) (err error) {
+	if p.newBody(q).ID == "" {
+		err = p.ClaimGuard.Check(q.ClientAddr(), f.Get("code"))
+	}
+	if err != nil {
+		return q.RenderFormError(f, err, func(f *page.Form) error { return p.renderSource(q, f) }, "code")
+	} else if err := p.Manager.Cancel(); err != nil {
+		return err
+	}
+	q.Redirect("/restore")
+	return nil
+}
+
+// actionCards asks each user to review their credentials, because a restore revives revoked ones.
+func (p *Pages) actionCards(q *page.Request, _ status.Report) []page.ActionCard {
+	r := p.Records.Get()
+	if q.Now().Sub(r.RestoredAt) > reminderPeriod || slices.Contains(r.ReviewedBy, q.UserSession.Account) {
+		return nil
+	}
+	text := []string{q.Translate("rebuild.review.text", "date", q.Translator.FormatLongDate(r.BackupTime.In(q.Now().Location())))}
+	if q.IsKeeper() {
+		text = append(text, q.Translate("rebuild.review.keeper"))
+	}
+	return []page.ActionCard{{
+		Key: "restored " + r.RestoredAt.String(), Heading: q.Translate("rebuild.review"), Text: strings.Join(text, " "),
+		ButtonPath: "/me/security", ButtonLabel: q.Translate("home.waiting.link"), DismissURL: "/me/restored",
+	}}
+}
+
+func (p *Pages) handleReviewed(q *page.Request) error {
+	err := p.Records.Update(q.R.Context(), func(r *rebuild.Record) {
+		r.ReviewedBy = slices.Compact(slices.Sorted(slices.Values(append(r.ReviewedBy, q.UserSession.Account))))
+	})
+	if err == nil {
+		q.Redirect("/")
+	}
+	return err
+}
+
+func (p *Pages) handleRejoin(q *page.Request, f *page.Form) (err error) {
+	show := func(f *page.Form) error {
+		return q.Render("restore-rejoin", page.Page{Title: q.Translate("rebuild.rejoin"), ActiveTab: "more", Form: f})
+	}
+	if q.R.Method != "POST" || !f.Require("ticket") {
+		return show(f)
+	} else if err = q.Confirm(); err == nil {
+		err = p.Rejoin(q.R.Context(), f.Get("ticket"))
+	}
+	if err != nil {
+		return q.RenderFormError(f, err, show, "ticket", "password")
+	}
+	return q.RedirectWithMessage("/circle", q.Translate("rebuild.rejoin.done"))
+}

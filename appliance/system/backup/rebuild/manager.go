@@ -1,0 +1,165 @@
+package rebuild
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"redhen/appliance/system/backup/format"
+	"redhen/provision/pair"
+	"redhen/provision/sleep"
+	"redhen/raftnode"
+	"redhen/raftnode/replica/replicadir"
+)
+
+// retryDelay follows a failed download, for example because the disk was pulled out.
+const retryDelay = 15 * time.Second
+
+// Manager restores a circle onto a running blank box. Its exported fields are required. It is safe for
+// concurrent use.
+type Manager struct {
+	Box Box
+	// Open opens a backup. While a partner has to approve, it reports the words to compare.
+	Open      func(ctx context.Context, at Location, code format.Code, onWords func([]pair.VerificationWord)) (*Backup, error)
+	IsClaimed func() bool
+	Logger    *slog.Logger
+
+	taskMu   sync.Mutex // serializes the changes of the task
+	stopTask func()     // nil if there is none
+
+	mu     sync.Mutex // guards status
+	status Status
+}
+
+// Status describes the current attempt. Without one, it is zero.
+type Status struct {
+	ID       string // a secret of the person who has entered the code
+	Location Location
+	Words    []pair.VerificationWord
+	Backup   *Backup // set while that person chooses
+
+	CircleName string // set once the download has begun
+	Percent    int
+	Err        error // why the backup did not open, or why the download is paused
+}
+
+// Status returns the current status.
+func (m *Manager) Status() Status {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.status
+}
+
+func (m *Manager) update(change func(*Status)) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	change(&m.status)
+}
+
+// replaceTask ends the current task and starts task, which may be nil. The caller must hold taskMu.
+func (m *Manager) replaceTask(s Status, task func(context.Context)) {
+	if m.stopTask != nil {
+		m.stopTask()
+	}
+	m.update(func(old *Status) { *old = s })
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	if m.stopTask = func() { cancel(); running.Wait() }; task != nil {
+		running.Go(func() { task(ctx) })
+	}
+}
+
+// Connect begins to open a backup, and returns the attempt's ID.
+func (m *Manager) Connect(at Location, code format.Code) (id string, _ error) {
+	m.taskMu.Lock()
+	defer m.taskMu.Unlock()
+	if m.Status().CircleName != "" {
+		return "", ErrBusy
+	}
+	id = rand.Text()
+	m.replaceTask(Status{ID: id, Location: at}, func(ctx context.Context) {
+		b, err := m.Open(ctx, at, code, func(words []pair.VerificationWord) { m.update(func(s *Status) { s.Words = words }) })
+		if m.update(func(s *Status) { s.Backup, s.Err = b, err }); err == nil {
+			<-ctx.Done()
+			b.Close()
+		}
+	})
+	return id, nil
+}
+
+// Start begins to restore c, which is from the backup of the attempt id.
+func (m *Manager) Start(ctx context.Context, id string, c *Circle, r Request) error {
+	m.taskMu.Lock()
+	defer m.taskMu.Unlock()
+	if m.Status().ID != id {
+		return ErrBusy
+	} else if err := m.Box.Prepare(ctx, c, r); err != nil {
+		return err
+	}
+	m.resume()
+	return nil
+}
+
+// resume downloads the staged job, if there is one. The caller must hold taskMu.
+func (m *Manager) resume() {
+	j := m.Box.readJob()
+	if j.Snapshot.Keys == nil || j.IsCancelled {
+		return
+	}
+	m.replaceTask(Status{CircleName: j.Snapshot.CircleName}, func(ctx context.Context) {
+		for {
+			b, err := m.Open(ctx, j.Location, j.Snapshot.Keys.Code(), func([]pair.VerificationWord) {})
+			if err == nil {
+				_, err = m.Box.Download(ctx, b.Source, func(percent int) { m.update(func(s *Status) { s.Percent, s.Err = percent, nil }) })
+				b.Close()
+			}
+			if err == nil || ctx.Err() != nil {
+				return
+			}
+			m.Logger.Warn("restore is paused", "err", err)
+			if m.update(func(s *Status) { s.Err = err }); errors.Is(err, errOtherDate) || sleep.For(ctx, retryDelay) != nil {
+				return
+			}
+		}
+	})
+}
+
+// Cancel ends the attempt. The downloaded chunks stay for the next one.
+func (m *Manager) Cancel() error {
+	m.taskMu.Lock()
+	defer m.taskMu.Unlock()
+	m.replaceTask(Status{}, nil)
+	j, unlock, err := m.Box.lock()
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	j.IsCancelled = true
+	return m.Box.writeJob(j)
+}
+
+// Run resumes an interrupted restore. It returns [raftnode.ErrRestartRequired] when a download is
+// complete, also one of another process. If the box is set up in another way, it discards the restore.
+func (m *Manager) Run(ctx context.Context) error {
+	locked := func(fn func()) {
+		m.taskMu.Lock()
+		defer m.taskMu.Unlock()
+		fn()
+	}
+	defer locked(func() { m.replaceTask(m.Status(), nil) })
+	for locked(m.resume); !m.IsClaimed(); {
+		if replicadir.FileExists(m.Box.staged(readyFile)) {
+			return raftnode.ErrRestartRequired
+		} else if sleep.For(ctx, time.Second) != nil {
+			return nil
+		}
+	}
+	locked(func() { m.replaceTask(Status{}, nil) })
+	if err := m.Box.Discard(); err != nil {
+		m.Logger.Warn("cannot discard an unfinished restore", "err", err)
+	}
+	return nil
+}

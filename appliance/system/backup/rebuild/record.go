@@ -1,0 +1,39 @@
+package rebuild
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+
+	"redhen/appliance/account/vault"
+	"redhen/provision/ident"
+)
+
+const recordVaultName = "backup/restored"
+
+// Record describes the last restore of a circle.
+type Record struct {
+	BackupTime time.Time         `json:"backup_time"`
+	RestoredAt time.Time         `json:"restored_at"`
+	Source     *Location         `json:"source,omitempty"`      // nil once the box has made it a target
+	ReviewedBy []ident.AccountID `json:"reviewed_by,omitempty"` // have checked their credentials
+}
+
+// Records stores the [Record] in a circle's vault.
+type Records struct{ Vault *vault.Vault }
+
+// Get returns the record, which is zero if there is none.
+func (s Records) Get() (r Record) {
+	text, _ := s.Vault.Get(recordVaultName)
+	_ = json.Unmarshal(text, &r) // fails if there is none
+	return r
+}
+
+// Update changes the record. change must be idempotent.
+func (s Records) Update(ctx context.Context, change func(*Record)) error {
+	return s.Vault.Update(ctx, recordVaultName, func([]byte) ([]byte, error) {
+		r := s.Get()
+		change(&r)
+		return json.Marshal(r)
+	})
+}

@@ -1,0 +1,191 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"redhen/appliance/account"
+	"redhen/appliance/circle"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
+	"redhen/appliance/system/backup/format"
+	"redhen/appliance/system/backup/rebuild"
+	"redhen/provision/ident/keyfile"
+	"redhen/provision/sleep"
+	"redhen/provision/statedir"
+	"redhen/raftnode/storage/vfs"
+)
+
+type restoreFlags struct {
+	rebuild.Request
+	from, date, keeper, newKeeper string
+}
+
+func (a *app) backupRestoreCommand() *cobra.Command {
+	var f restoreFlags
+	cmd := &cobra.Command{
+		Use: "restore", Short: "Restore the whole circle from a backup onto a blank box", Args: cobra.NoArgs,
+		Annotations: stdinHelpAnnotation("the backup code, then the keeper's password"),
+		Long: "Restore the whole circle from a backup onto a blank box, which may be running or stopped. Do this\n" +
+			"only if every box of the circle is gone: the new box takes over the public name and the backups.\n" +
+			"If the command is interrupted, run it again. It exits with 1 if some files could not be restored.",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := requireFlags(cmd, "from"); err != nil {
+				return err
+			}
+			err := a.restoreBackup(cmd.Context(), f)
+			if e, ok := errors.AsType[*i18n.Error](err); ok {
+				return &api.Error{Code: e.Code(), Message: e.TranslateForCommand(i18n.English())}
+			}
+			return err
+		},
+	}
+	cmd.Flags().StringVar(&f.from, "from", "", "the `DIR` that has the backup")
+	cmd.Flags().StringVar(&f.date, "date", "", "restore the backup with this number, or the last one of this day (default: the newest)")
+	cmd.Flags().StringVar(&f.keeper, "keeper", "", "login name of the new box's keeper (default: the keeper whose password you enter)")
+	cmd.Flags().StringVar(&f.newKeeper, "new-keeper", "", "create a keeper account with this `NAME`, if nobody knows a password")
+	cmd.Flags().StringVar(&f.Place.HouseName, "house", "", "name of this box's house (default: the keeper's old house)")
+	cmd.Flags().StringVar(&f.Place.BoxName, "box", "", "name of this box (default: that of the house's old box)")
+	cmd.Flags().StringArrayVar(&f.Stolen, "stolen", nil, "a stolen `BOX` or house; can be repeated")
+	cmd.Flags().BoolVar(&f.AllowUnencrypted, "unencrypted", false, "restore a circle with disk encryption although this disk cannot be encrypted")
+	cmd.MarkFlagsMutuallyExclusive("keeper", "new-keeper")
+	return cmd
+}
+
+func (a *app) restoreBackup(ctx context.Context, f restoreFlags) (err error) {
+	box := rebuild.Box{StateDir: a.stateDir, Hasher: account.NewHasher(account.HashCost{}), FreeSpace: func() (int64, error) { return vfs.FreeSpace(a.stateDir) }}
+	if err := box.CheckBlank(); err != nil {
+		return err
+	}
+	b, c, err := a.readCircleToRestore(ctx, f)
+	if err != nil {
+		return err
+	}
+	keeper := api.KeeperCredentials{Login: f.keeper}
+	if f.IsHeir = f.newKeeper != ""; f.IsHeir {
+		keeper, err = a.promptKeeper(f.newKeeper)
+	} else {
+		keeper.Password, err = a.readPassword("Password of " + cmp.Or(f.keeper, "a keeper"))
+	}
+	if err != nil {
+		return err
+	}
+	f.Keeper = circle.UserDetails{LoginName: keeper.Login, FullName: keeper.FullName, Password: keeper.Password}
+	if unlock, err := statedir.AcquireLock(a.stateDir); err == nil { // creates the directory
+		unlock()
+	}
+	defer func() { err = cmp.Or(err, box.GiveToOwner()) }()
+	if box.Key, err = keyfile.Read(a.stateDir).LoadOrGenerate(); err != nil {
+		return err
+	} else if err := box.Prepare(ctx, c, f.Request); err != nil {
+		return err
+	}
+	shown := 0
+	losses, err := box.Download(ctx, b.Source, func(percent int) {
+		if percent >= shown+10 && !a.jsonOutput {
+			shown = percent
+			fmt.Fprintf(a.stderr, "%d%%\n", percent)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	isRunning, err := a.switchToRestoredCircle(ctx, box)
+	if err != nil {
+		return err
+	}
+	return a.printRestoreResult(c.Snapshot, losses, isRunning)
+}
+
+func (a *app) readCircleToRestore(ctx context.Context, f restoreFlags) (*rebuild.Backup, *rebuild.Circle, error) {
+	code, err := a.readBackupCode()
+	if err != nil {
+		return nil, nil, err
+	}
+	b, err := rebuild.OpenDir(ctx, f.from, code)
+	if err != nil {
+		return nil, nil, err
+	}
+	s, err := a.chooseSnapshot(b.Snapshots, f.date)
+	if err != nil {
+		return nil, nil, err
+	}
+	c, err := b.ReadCircle(ctx, s)
+	return b, c, err
+}
+
+// switchToRestoredCircle finishes the restore on a stopped box, or waits until a running box has.
+func (a *app) switchToRestoredCircle(ctx context.Context, box rebuild.Box) (isRunning bool, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
+	defer cancel()
+	for ; ; isRunning = true {
+		if info, err := api.GetBox.Get(ctx, a.apiClient()); err == nil && info.IsClaimed {
+			return true, nil
+		} else if !isRunning {
+			if unlock, err := statedir.AcquireLock(a.stateDir); err == nil {
+				defer unlock()
+				_, err = box.Finish()
+				return false, err
+			}
+		}
+		if sleep.For(ctx, 100*time.Millisecond) != nil {
+			return true, errors.New("the backup is copied, but the running box has not switched to it; restart the box")
+		}
+	}
+}
+
+func (a *app) printRestoreResult(s format.Snapshot, losses rebuild.Losses, isRunning bool) error {
+	result := struct {
+		Circle string    `json:"circle"`
+		Time   time.Time `json:"time"`
+		rebuild.Losses
+	}{s.CircleName, s.Time, losses}
+	err := a.printResult(result, func(w io.Writer) {
+		fmt.Fprintf(w, "Restored circle %s as of %s.\n", s.CircleName, s.Time.Local().Format("2006-01-02 15:04"))
+		if !isRunning {
+			fmt.Fprintln(w, "Start the box with: redhen run --state", a.stateDir)
+		}
+		fmt.Fprintln(w, "Passwords, devices and links that were removed after that time work again. Log in and review them.")
+		for _, path := range losses.Paths {
+			fmt.Fprintln(w, "Not restored:", path)
+		}
+	})
+	if err == nil && losses.Count > 0 {
+		return fmt.Errorf("the backup is damaged or incomplete for %s, counting old versions and deleted files; everything else was restored", i18n.English().FormatCount(losses.Count, "file"))
+	}
+	return err
+}
+
+func (a *app) readBackupCode() (format.Code, error) {
+	typed, err := a.readSecret(a.stdin, "Backup code")
+	if err != nil {
+		return "", &usageError{errors.New("no backup code given: pass it as the first line on standard input")}
+	}
+	return format.ParseCode(typed)
+}
+
+// chooseSnapshot returns the newest snapshot that matches which: nothing, its number, or the start of
+// its local date and time.
+func (a *app) chooseSnapshot(list []format.Snapshot, which string) (format.Snapshot, error) {
+	var known []string
+	which = strings.TrimSpace(which)
+	for _, s := range slices.Backward(list) {
+		number, date := fmt.Sprint(s.Sequence), s.Time.Local().Format(time.DateTime)
+		if which == "" && s.NewerUnreadable > 0 {
+			fmt.Fprintln(a.stderr, i18n.English().Translate("rebuild.newer", "n", s.NewerUnreadable))
+		}
+		if which == "" || which == number || len(which) >= len(time.DateOnly) && strings.HasPrefix(date, which) {
+			return s, nil
+		}
+		known = append(known, number+"  "+date)
+	}
+	return format.Snapshot{}, fmt.Errorf("there is no backup %q; choose a number or date from these:\n%s", which, strings.Join(known, "\n"))
+}
