@@ -47,9 +47,10 @@ import (
 	"redhen/appliance/frontend/gateway"
 	"redhen/appliance/health/facts"
 	"redhen/appliance/health/monitor"
-	"redhen/appliance/public/trafficcap"
 	"redhen/appliance/health/status"
+	"redhen/appliance/public/trafficcap"
 	"redhen/appliance/system/backup"
+	"redhen/appliance/system/backup/partner"
 	"redhen/appliance/system/disklock"
 	"redhen/appliance/system/disklock/datadir"
 	"redhen/appliance/system/firstboot"
@@ -100,6 +101,7 @@ type Appliance struct {
 	drillRunner        *drill.Runner
 	releaseManager     *release.Manager
 	backups            *backup.Service
+	partners           *partner.Service
 	diskLock           *disklock.Manager
 	selfTester         *selftest.Tester
 	gateway            *gateway.Gateway // access from the internet under the circle's public name
@@ -320,6 +322,7 @@ func (a *Appliance) openCircleServices() (err error) {
 	a.openRestoreDetector()
 	a.staleRosterSyncer = staleroster.New(staleroster.Config{Host: a.p2pHost, RaftNode: a.raftNode, SetPendingRoster: a.circle.SetPendingRoster, Logger: a.log})
 	a.openBackups()
+	a.openPartners()
 	a.statusMonitor, err = monitor.New(monitor.Config{
 		Box: a.boxIdentity.ID, RaftNode: a.raftNode, LocalStatus: a.raftNode.Status, FreeBytesByBox: a.raftNode.FreeBytesByBox, QuotaSource: a.raftNode, LostFiles: a.raftNode.FilesWithMissingChunks, PeerLinks: a.p2pHost.LinkStatuses, Logger: a.log,
 		DHTStatus: a.p2pHost.DHTFallbackStatus, RentedRelays: a.p2pHost.ActiveRentedRelays, Diagnose: a.p2pHost.Diagnose, PeerPort: a.p2pHost.Port,
@@ -336,7 +339,8 @@ func (a *Appliance) openCircleServices() (err error) {
 		PublicName:            a.gateway.PublicNameStatus,
 		UnlockRequests:        a.unlockRequests,
 		UnprotectedBoxes:      a.unprotectedBoxes,
-		Backups: func() ([]status.Backup, status.BackupCodeState) { return a.backups.Report(nil), a.backups.CodeState() },
+		PartnerFaults:         a.partnerFaults,
+		Backups:               func() ([]status.Backup, status.BackupCodeState) { return a.backups.Report(nil), a.backups.CodeState() },
 		ServiceFaults:         func(ctx context.Context) (down, unsaved []string) { return a.serviceConsole().Faults(ctx) },
 		WasLocked:             func(box ident.BoxID) bool { return a.diskLock.BoxStatus(box).IsProtected() },
 		RelaysNearLimit:       a.gateway.RelaysNearLimit,

@@ -47,6 +47,7 @@ func (a *Appliance) openFeatures() {
 		a.encryptionFeature,
 		a.backupFeature,
 		a.backupDisksFeature,
+		a.backupPartnersFeature,
 		a.backupFetchFeature,
 		a.evictionFeature,
 	} {

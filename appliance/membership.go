@@ -96,7 +96,7 @@ func (a *Appliance) splitFeature() feature {
 func (a *Appliance) openMergeCoordinator() {
 	a.mergeCoordinator = circlemerge.New(circlemerge.Config{
 		BoxKey: a.boxIdentity.Key, RaftNode: a.raftNode, Host: a.p2pHost, Circle: a.circle, RejoinManager: a.rejoinManager, Vault: a.gateway.Vault, Logger: a.log,
-		HasBackups: func() bool { return len(a.backups.Targets()) > 0 },
+		HasBackups:     func() bool { return len(a.backups.Targets()) > 0 },
 		HasRentedRelay: func() bool { return len(a.allRentedRelays()) > 0 },
 		PublicName: func() string {
 			names := a.gateway.DomainManager.HostNames()

@@ -128,6 +128,8 @@ type Config struct {
 	WasLocked      func(ident.BoxID) bool
 	// UnprotectedBoxes provides [rules.Facts.UnprotectedBoxes]. It may be nil.
 	UnprotectedBoxes func() []string
+	// PartnerFaults provides [rules.Facts.OverduePartners] and HeldPartners. It may be nil.
+	PartnerFaults func() (overdue, held []string)
 	// Backups provides [rules.Facts.Backups] and BackupCode. It may be nil.
 	Backups func() ([]status.Backup, status.BackupCodeState)
 	// ServiceFaults provides [rules.Facts.DownServices] and UnsavedServices. It may be nil.
@@ -259,6 +261,9 @@ func (m *Monitor) collectFacts(ctx context.Context, maxAge time.Duration) (f rul
 	f.RelaysNearLimit = callIfSet(m.cfg.RelaysNearLimit)
 	if m.cfg.RemovalAndRejoinState != nil {
 		f.Expulsion, f.RejoinRequests, f.SplitBrain = m.cfg.RemovalAndRejoinState()
+	}
+	if m.cfg.PartnerFaults != nil {
+		f.OverduePartners, f.HeldPartners = m.cfg.PartnerFaults()
 	}
 	if m.cfg.Backups != nil {
 		f.Backups, f.BackupCode = m.cfg.Backups()

@@ -108,6 +108,9 @@ func (m *Monitor) circleFingerprint() (sum string) {
 		sum = fmt.Sprint(v.Roster().ChangeCount(), v.BoxSettings(m.cfg.Box), storageRefusalsFingerprint(v))
 		return nil
 	})
+	if m.cfg.PartnerFaults != nil {
+		sum += fmt.Sprint(m.cfg.PartnerFaults())
+	}
 	if m.cfg.Backups != nil {
 		sum += fmt.Sprint(m.cfg.Backups())
 	}

@@ -32,7 +32,18 @@ func backupRules() []faultRule {
 		rule(status.CodeBackupDamaged, status.Backup.HasRecentDamage),
 		rule(status.CodeBackupPartial, func(b status.Backup, _ time.Time) bool { return b.UnreadableFiles+b.OfflineSpaces > 0 }),
 		rule(status.CodeBackupPruningHeld, func(b status.Backup, _ time.Time) bool { return b.IsPruningHeld }),
+		{code: status.CodePartnerOverdue, severity: status.SeverityWarning, find: func(s *ruleContext) []finding { return partnerFindings(s.OverduePartners) }},
+		{code: status.CodePartnerPruningHeld, severity: status.SeverityWarning, find: func(s *ruleContext) []finding { return partnerFindings(s.HeldPartners) }},
 	}
+}
+
+func partnerFindings(names []string) (found []finding) {
+	for _, name := range names {
+		f := newFinding("name", name)
+		f.alertSubject = name
+		found = append(found, f)
+	}
+	return found
 }
 
 func isBackupOverdue(b status.Backup, now time.Time) bool {

@@ -25,13 +25,17 @@ func factsWithBackup(kind string, age time.Duration, r status.BackupResult) rule
 func backupScenarios() map[status.FaultCode]rules.Facts {
 	replaced := factsWithBackup("directory", time.Hour, status.BackupResult{})
 	replaced.BackupCode = status.BackupCodeReplaced
+	overdue, held := healthtest.HealthyFacts(3), healthtest.HealthyFacts(3)
+	overdue.OverduePartners, held.HeldPartners = []string{"Anna"}, []string{"Anna"}
 	return map[status.FaultCode]rules.Facts{
-		status.CodeBackupCodeUnsaved: replaced,
-		status.CodeBackupOverdue:     factsWithBackup("directory", 4*backupDay, status.BackupResult{}),
-		status.CodeBackupFull:        factsWithBackup("directory", time.Hour, status.BackupResult{ErrorCode: "backup-full"}),
-		status.CodeBackupDamaged:     factsWithBackup("directory", time.Hour, status.BackupResult{DamagedObjects: 2, DamagedAt: healthtest.Noon}),
-		status.CodeBackupPartial:     factsWithBackup("directory", time.Hour, status.BackupResult{OfflineSpaces: 1}),
-		status.CodeBackupPruningHeld: factsWithBackup("directory", time.Hour, status.BackupResult{IsPruningHeld: true}),
+		status.CodePartnerOverdue:     overdue,
+		status.CodePartnerPruningHeld: held,
+		status.CodeBackupCodeUnsaved:  replaced,
+		status.CodeBackupOverdue:      factsWithBackup("directory", 4*backupDay, status.BackupResult{}),
+		status.CodeBackupFull:         factsWithBackup("directory", time.Hour, status.BackupResult{ErrorCode: "backup-full"}),
+		status.CodeBackupDamaged:      factsWithBackup("directory", time.Hour, status.BackupResult{DamagedObjects: 2, DamagedAt: healthtest.Noon}),
+		status.CodeBackupPartial:      factsWithBackup("directory", time.Hour, status.BackupResult{OfflineSpaces: 1}),
+		status.CodeBackupPruningHeld:  factsWithBackup("directory", time.Hour, status.BackupResult{IsPruningHeld: true}),
 	}
 }
 

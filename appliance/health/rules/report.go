@@ -79,6 +79,9 @@ type Facts struct {
 	// Backups lists the places that receive encrypted backups. The report describes them anew.
 	Backups    []status.Backup
 	BackupCode status.BackupCodeState
+	// OverduePartners and HeldPartners name the backup partners that this box stores for, and whose
+	// backups are overdue or wait for the keeper's consent to pruning.
+	OverduePartners, HeldPartners []string
 	// UnlockRequests lists the locked boxes that wait for a keeper's approval.
 	UnlockRequests []facts.UnlockRequest
 	// UnprotectedBoxes names the boxes that disk encryption cannot protect until a person acts.

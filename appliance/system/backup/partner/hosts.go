@@ -160,10 +160,19 @@ func (h *host) addSenderHints(c client) {
 	for _, a := range c.Inviter.Addrs {
 		h.AddAddrHints(c.Key, netip.AddrPortFrom(a.Addr(), a.Port()+distance))
 	}
-	if a, err := netaddr.ParseHostPort(c.Inviter.Address, 0); err == nil {
-		a.Port += distance
-		_ = h.SetTypedAddr(c.Key, a.String()) // it is only a hint
+	_ = h.SetTypedAddr(c.Key, shiftPort(c.Inviter.Address, distance)) // it is only a hint
+}
+
+// StoringAddress returns the typed address of the storing host, given that of its box.
+func StoringAddress(boxAddress string) string { return shiftPort(boxAddress, StoringPortOffset) }
+
+// shiftPort adds to the port of a typed address. It returns "" for an invalid address.
+func shiftPort(address string, distance uint16) string {
+	a, err := netaddr.ParseHostPort(address, netaddr.DefaultPort)
+	if a.Port += distance; err != nil {
+		return ""
 	}
+	return a.String()
 }
 
 // members returns who may connect to the storing host, and whether that host must run.

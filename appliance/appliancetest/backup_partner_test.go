@@ -1,0 +1,173 @@
+//go:build long
+
+package appliancetest_test
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/health/status"
+	"redhen/appliance/system/backup/format"
+	"redhen/appliance/system/backup/partner"
+	"redhen/provision/bootconfig"
+	"redhen/provision/ident"
+	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/statedir"
+	"redhen/provision/testtier/testkit"
+)
+
+func waitForPartnerStage(w *appliancetest.Env, b *appliancetest.Box, id string, want partner.Stage) {
+	w.WaitUntil("the pairing is "+string(want), 3*time.Minute, func() bool {
+		p, _ := b.Partners().Pairing(id)
+		return p.Stage == want
+	})
+}
+
+// pairAsPartners makes the inviter store for the joiner, and the other way round if isMutual.
+func pairAsPartners(t *testing.T, w *appliancetest.Env, joiner, inviter *appliancetest.Box, isMutual bool) {
+	offer := testkit.Value(inviter.Partners().Offer(t.Context(), partner.Offer{QuotaBytes: 50e6, WantsRoom: isMutual}))
+	id := testkit.Value(joiner.Partners().Join(offer.Link(), partner.JoinOptions{}))
+	waitForPartnerStage(w, joiner, id, partner.StageComparing)
+	must(t, joiner.Partners().Approve(id, 50e6))
+	must(t, inviter.Partners().Approve(id, 0))
+	waitForPartnerStage(w, joiner, id, partner.StageDone)
+	waitForPartnerStage(w, inviter, id, partner.StageDone)
+}
+
+func partnerRemote(t *testing.T, b *appliancetest.Box) (r partner.Remote) {
+	must(t, json.Unmarshal(b.Backups().Targets()[0].Partner, &r))
+	return r
+}
+
+func TestBackupPartner_CirclesBehindNATSwapWhatTheyCannotRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
+		w.Net.StartMainlineDHT(t, 100, 10)
+		ra, rb := w.Net.AddRouter(p2ptest.PortRestricted), w.Net.AddRouter(p2ptest.PortRestricted)
+		oak, mill := w.StartBox("oak", "Planted Street", ra.AddMachine()), w.StartBox("mill", "Mill Lane", rb.AddMachine())
+		oak.CreateCircle("Planted Hens", "ada")
+		mill.CreateCircle("Coop", "bert")
+		text := bytes.Repeat([]byte("a planted diary "), 5000)
+		oak.MustWrite("ada", "/planted-name.txt", text)
+		pairAsPartners(t, w, oak, mill, true)
+		mustRunBackup(t, mill)
+
+		ra.ChangeWANAddr()
+		rb.ChangeWANAddr()
+		mill.Crash()
+		mill.Start()
+		if b := mustRunBackup(t, oak); b.Name != "bert" || b.LastCheck.IsZero() || b.ErrorCode != "" {
+			t.Errorf("the backup is %+v", b)
+		}
+		if stored := mill.Partners().Stored(); stored[0].Name != "ada" || stored[0].Usage.Snapshots != 1 || stored[0].Usage.Bytes < int64(len(text)) {
+			t.Errorf("mill stores %+v", stored)
+		}
+
+		sum, code, circleID := sha256.Sum256(text), testkit.Value(oak.Backups().Code("")), oak.Circle().Roster().Circle()
+		secrets := []string{"planted", "Planted", string(sum[:]), hex.EncodeToString(sum[:8]), string(code), string(circleID), string(oak.ID()), string(oak.ID().PublicKey())}
+		must(t, filepath.WalkDir(mill.StateDir, func(path string, e fs.DirEntry, _ error) error {
+			content, _ := os.ReadFile(path) // a directory has none
+			if i := slices.IndexFunc(secrets, func(s string) bool { return bytes.Contains(append(content, path...), []byte(s)) }); i >= 0 {
+				t.Errorf("%s contains %q", path, secrets[i])
+			}
+			return nil
+		}))
+		if unknown := statedir.UnknownFiles(os.DirFS(mill.StateDir)); len(unknown) > 0 {
+			t.Errorf("unknown files: %q", unknown)
+		}
+
+		// After a fire, a blank box reads the backup with the code alone.
+		oak.Destroy()
+		blank := w.StartBox("new", "New Street", w.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
+		help := testkit.Value(mill.Partners().OfferRestore(t.Context(), mill.Partners().Stored()[0].ID))
+		source := testkit.Value(blank.Partners().DialForRestore(t.Context(), help.Link(), false, func(p partner.Pairing) {
+			if p.Stage == partner.StageApproved {
+				must(t, mill.Partners().Approve(p.ID, 0))
+			}
+		}))
+		if list, err := format.List(t.Context(), source, code); err != nil || list[0].Circle != circleID {
+			t.Errorf("the blank box lists %+v, %v", list, err)
+		}
+		source.Close()
+		if !hasBackupFault(t, mill, status.CodePartnerPruningHeld) {
+			t.Error("mill does not say that pruning is suspended")
+		}
+		blank.CreateCircle("Another", "cleo")
+		if time.Sleep(10 * time.Second); len(blank.Backups().Targets()) > 0 {
+			t.Error("a new circle has taken over the old one's backup")
+		}
+
+		mill.ResetAndRestart()
+		if _, err := os.Stat(filepath.Join(mill.StateDir, statedir.PartnerBackupsDir)); err == nil || len(mill.Partners().Stored()) > 0 {
+			t.Error("the partner's backup outlives a reset")
+		}
+	})
+}
+
+func TestBackupPartner_GetsNoCircleProtocolAndOutlastsATheft(t *testing.T) {
+	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+		ben := c.StartBox("ben", "Far Away", c.Net.AddMachine())
+		ben.CreateCircle("Coop", "ben")
+		pairAsPartners(t, c.Env, c.oak, ben, false)
+		c.WaitUntil("mill knows the target", time.Minute, func() bool { return len(c.mill.Backups().Targets()) == 1 })
+		mustRunBackup(t, c.mill)
+		stolen := partnerRemote(t, c.mill)
+
+		thief := p2ptest.StartBox(t, c.Net.AddMachine(), p2p.Config{Key: testkit.Value(ident.KeyFromSeed(stolen.Seed))})
+		thief.AddAddrHints(ben.ID(), ben.Host().Addrs()...)
+		thief.AddAddrHints(stolen.Store.Box, stolen.Store.Addrs...)
+		must(t, thief.SetMembers([]p2p.Member{{Box: ben.ID()}, {Box: stolen.Store.Box}}))
+		thief.WaitFor(t, "a link to the storing host", time.Minute, func() bool { return thief.Supports(stolen.Store.Box, "/redhen/backup/1") })
+		for _, protocol := range ben.Host().Protocols() {
+			isForLinks := slices.Contains(append(libp2pProtocols(), "/redhen/beat/1", "/redhen/book/1", "/redhen/call/1", "/redhen/address/1", "/redhen/marker/1"), protocol)
+			if thief.Supports(ben.ID(), protocol) || !isForLinks && thief.Supports(stolen.Store.Box, protocol) {
+				t.Errorf("a partner may use %s", protocol)
+			}
+		}
+
+		c.hill.Destroy()
+		for _, keeper := range []string{c.oak.KeeperLogin, c.mill.KeeperLogin} {
+			testkit.Value(c.mill.Circle().DeclareStolen(t.Context(), "hill", "", keeper, appliancetest.PasswordFor(keeper)))
+		}
+		c.WaitUntil("the backup code is replaced", 30*time.Minute, func() bool { return c.mill.Backups().CodeState() == status.BackupCodeReplaced })
+		mustRunBackup(t, c.mill)
+		next := partnerRemote(t, c.mill)
+		if time.Sleep(5 * time.Second); bytes.Equal(next.Seed, stolen.Seed) || thief.IsConnected(stolen.Store.Box) {
+			t.Error("the thief's key still works")
+		}
+		if mustRunBackup(t, c.oak); !bytes.Equal(partnerRemote(t, c.oak).Seed, next.Seed) {
+			t.Error("the key is replaced again without a reason")
+		}
+	})
+}
+
+func TestBackupPartner_GiftPairsOnceItHasACircle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
+		giver := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
+		giver.CreateCircle("Henhouse", "ada")
+		offer := testkit.Value(giver.Partners().Offer(t.Context(), partner.Offer{IsGift: true, WantsRoom: true, Name: "Gil"}))
+		card := bootconfig.Settings{HouseName: "Gift House", BoxName: "gift", GiftHints: bootconfig.GiftHints{PartnerTicket: bootconfig.Secret(offer.Text())}}
+		gift := w.StartBoxFromSDCard(card, w.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
+		time.Sleep(20 * time.Second)
+		waitForPartnerStage(w, giver, offer.ID(), partner.StageConnecting)
+		gift.Crash()
+		gift.Start()
+		gift.CreateCircle("Coop", "gil")
+		waitForPartnerStage(w, giver, offer.ID(), partner.StageDone)
+		if b := mustRunBackup(t, giver); b.Name != "Gil" || gift.Partners().Stored()[0].Usage.Snapshots != 1 || len(giver.Partners().Stored()) > 0 {
+			t.Errorf("the giver has %+v, and the gift stores %+v", b, gift.Partners().Stored())
+		}
+	})
+}
