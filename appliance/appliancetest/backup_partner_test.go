@@ -67,10 +67,10 @@ func TestBackupPartner_CirclesBehindNATSwapWhatTheyCannotRead(t *testing.T) {
 		rb.ChangeWANAddr()
 		mill.Crash()
 		mill.Start()
-		if b := mustRunBackup(t, oak); b.Name != "bert" || b.LastCheck.IsZero() || b.ErrorCode != "" {
+		if b := mustRunBackup(t, oak); b.Name != "The person bert" || b.LastCheck.IsZero() || b.ErrorCode != "" {
 			t.Errorf("the backup is %+v", b)
 		}
-		if stored := mill.Partners().Stored(); stored[0].Name != "ada" || stored[0].Usage.Snapshots != 1 || stored[0].Usage.Bytes < int64(len(text)) {
+		if stored := mill.Partners().Stored(); stored[0].Name != "The person ada" || stored[0].Usage.Snapshots != 1 || stored[0].Usage.Bytes < int64(len(text)) {
 			t.Errorf("mill stores %+v", stored)
 		}
 

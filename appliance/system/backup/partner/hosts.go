@@ -114,23 +114,25 @@ func (s *Service) useSendingHost(key ident.Key, to Endpoint, dir string) (h *hos
 	h.users++
 	return h, sync.OnceFunc(func() {
 		s.hostMu.Lock()
-		defer s.hostMu.Unlock()
 		if h.users--; h.users == 0 {
 			delete(s.sendingHosts, key.BoxID())
-			h.stop()
+			defer h.stop()
 		}
+		s.hostMu.Unlock()
 	}), nil
 }
 
 // syncStoringHost starts or stops the storing host as needed, tells it who may connect, and returns it.
 func (s *Service) syncStoringHost() (h *host, err error) {
+	stop := func() {}
+	defer func() { stop() }() // it can take seconds, so the lock is released first
 	s.hostMu.Lock()
 	defer s.hostMu.Unlock()
 	st := s.snapshot()
 	ids, isNeeded := st.members()
 	if h = s.storingHost; s.isClosed || !isNeeded {
 		if s.storingHost = nil; h != nil {
-			h.stop()
+			stop = h.stop
 		}
 		return nil, nil
 	}

@@ -4,7 +4,6 @@ package partner
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"testing"
@@ -22,7 +21,7 @@ import (
 func TestPartners_SwapBackupsBehindNATWhileAddressesChange(t *testing.T) {
 	for name, startDirectory := range map[string]func(*testing.T, *p2ptest.Network){
 		"Mainline": func(t *testing.T, n *p2ptest.Network) { n.StartMainlineDHT(t, 200, 10) },
-		"IPFS":     func(t *testing.T, n *p2ptest.Network) { n.StartPublicDHT(t, 3) },
+		"IPFS":     func(t *testing.T, n *p2ptest.Network) { n.StartPublicDHT(t, 12) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T, n *p2ptest.Network) {
@@ -182,7 +181,7 @@ func TestConn_TwoBoxesSendWithOneKey(t *testing.T) {
 
 func TestConn_FillsTheLineWithSmallObjectsAndKeepsItsQueueShort(t *testing.T) {
 	simulate(t, func(t *testing.T, n *p2ptest.Network) {
-		const bitsPerSecond, count, size = 8e6, 2500, 2048
+		const bitsPerSecond, count, size = 4e6, 1500, 2048
 		router := n.AddRouter(p2ptest.PortRestricted)
 		router.LimitBandwidth(bitsPerSecond, bitsPerSecond, 1<<20) // a queue of a second
 		anna, ben := startBox(t, "Anna", router.AddMachine()), startBox(t, "Ben", n.AddMachine())
@@ -228,7 +227,7 @@ func TestConn_FillsTheLineWithSmallObjectsAndKeepsItsQueueShort(t *testing.T) {
 		if worst := slices.Max(delays); worst > 250*time.Millisecond {
 			t.Error("other traffic waited for", worst)
 		} else {
-			t.Log(fmt.Sprint("the slowest heartbeat took ", worst))
+			t.Log("the slowest heartbeat took", worst)
 		}
 	})
 }

@@ -135,8 +135,10 @@ func (s *session) answer(ctx context.Context, op byte, body []byte) ([]byte, err
 }
 
 func (s *session) sendHeaders(ctx context.Context) error {
-	s.holding.listing.Lock()
-	defer s.holding.listing.Unlock()
+	if err := s.holding.listing.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer s.holding.listing.Release(1)
 	headers, err := s.dir.Headers(ctx)
 	if err == nil {
 		s.writeReply(binary.BigEndian.AppendUint32(nil, uint32(len(headers))), nil)
@@ -149,8 +151,10 @@ func (s *session) sendHeaders(ctx context.Context) error {
 
 // withNames calls fn with a copy of the store's names. Only one such copy exists at a time.
 func (s *session) withNames(ctx context.Context, fn func(*format.NameSet) error) error {
-	s.holding.listing.Lock()
-	defer s.holding.listing.Unlock()
+	if err := s.holding.listing.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer s.holding.listing.Release(1)
 	names, err := s.dir.Names(ctx)
 	if err != nil {
 		return err

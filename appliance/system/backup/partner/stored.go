@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"redhen/appliance/i18n"
 	"redhen/appliance/system/backup/store"
 	"redhen/provision/ident"
@@ -52,8 +54,8 @@ func (st *state) client(id string) *client {
 // takes memory.
 type holding struct {
 	streams     slots.Counter[struct{}]
-	listing     sync.Mutex // held with a copy of all names
-	lastHeader  []byte     // guarded by listing
+	listing     *semaphore.Weighted // held with a copy of all names or headers
+	lastHeader  []byte              // guarded by listing
 	maintaining sync.Mutex
 
 	mu       sync.Mutex // guards the fields below
@@ -74,7 +76,7 @@ func (s *Service) holdingLocked(c client) *holding {
 	if s.holdings[c.ID] == nil {
 		_, _, reserve := s.cfg.Disk()
 		dir := filepath.Join(s.cfg.Dir, storeDirPrefix+c.ID)
-		s.holdings[c.ID] = &holding{cfg: store.Config{Dir: dir, MaxBytes: c.QuotaBytes, MinFreeBytes: reserve, Uptime: s.cfg.Uptime}}
+		s.holdings[c.ID] = &holding{listing: semaphore.NewWeighted(1), cfg: store.Config{Dir: dir, MaxBytes: c.QuotaBytes, MinFreeBytes: reserve, Uptime: s.cfg.Uptime}}
 	}
 	return s.holdings[c.ID]
 }
