@@ -160,7 +160,7 @@ func printBackups(w io.Writer, list api.BackupList) {
 		for _, s := range t.Snapshots {
 			fmt.Fprintf(w, "  %4d  %s  %s", s.Sequence, s.Time.Local().Format("2006-01-02 15:04"), status.FormatBytes(s.Bytes))
 			if s.IsPartitioned {
-				fmt.Fprint(w, ", made while other houses were out of reach")
+				fmt.Fprint(w, ", made while other houses were offline")
 			}
 			if s.UnreadableFiles > 0 {
 				fmt.Fprintf(w, ", unreadable files: %d", s.UnreadableFiles)

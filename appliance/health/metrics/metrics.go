@@ -71,10 +71,9 @@ func (c *reportCollector) Collect(ch chan<- prometheus.Metric) {
 		gauge("space_behind", "Changes that the latest copy in reach has not got.", float64(behind), "space", id)
 	}
 	for _, b := range r.Backups {
-		labels := []string{"id", b.ID, "kind", b.Kind, "name", b.Name}
-		gauge("backup_last_timestamp_seconds", "When the last backup began, or 0.", float64(max(0, b.LastBackup.Unix())), labels...)
-		gauge("backup_check_timestamp_seconds", "When the backup was last checked, or 0.", float64(max(0, b.LastCheck.Unix())), labels...)
-		gauge("backup_bytes", "Size of the content of the last backup.", float64(b.Bytes), labels...)
+		gauge("backup_last_timestamp_seconds", "When the last backup began, or 0.", float64(max(0, b.LastBackup.Unix())), "id", b.ID, "kind", b.Kind, "name", b.Name)
+		gauge("backup_check_timestamp_seconds", "When the backup was last checked, or 0.", float64(max(0, b.LastCheck.Unix())), "id", b.ID, "kind", b.Kind, "name", b.Name)
+		gauge("backup_bytes", "Size of the content of the last backup.", float64(b.Bytes), "id", b.ID, "kind", b.Kind, "name", b.Name)
 	}
 	counts := map[status.FaultCode]int{}
 	for _, f := range r.Faults {

@@ -14,8 +14,10 @@ import (
 	"redhen/provision/ident"
 )
 
-// sharedDiskReserve is the free space that a backup leaves on the box's own disk.
-const sharedDiskReserve = 512 << 20
+const (
+	sharedDiskReserve = 512 << 20 // the free space that a backup leaves on the box's own disk
+	smallStoreBytes   = 64 << 20  // reading all of such a store costs no more than a sample can
+)
 
 // prepareDirectory checks that a directory can take this circle's backups, and creates the store.
 func (s *Service) prepareDirectory(ctx context.Context, t Target, keys format.Keys) error {
@@ -88,16 +90,17 @@ func (s *Service) openDirectory(_ context.Context, t Target) (format.Store, func
 	return dir, dir.Close, nil
 }
 
-// maintain prunes and scrubs a directory or disk, all of it if a sample was damaged. It returns the
+// maintain prunes and scrubs a directory or disk, all of it if it is small or suspect. It returns the
 // number of damaged files. While the printed code is outdated, the backups that it opens are kept.
 func (s *Service) maintain(ctx context.Context, dir *store.Dir, isSuspect bool, h *History) (damaged int, err error) {
 	before := dir.Usage()
 	if keeps := s.CodeState() == status.BackupCodeReplaced; keeps != before.KeepsEverything {
 		err = dir.SetKeepEverything(keeps)
 	}
-	if err == nil && isSuspect {
+	if err == nil && (isSuspect || before.Bytes <= smallStoreBytes) {
 		err = dir.Scrub(ctx)
-	} else if err == nil {
+	}
+	if err == nil {
 		err = dir.Maintain(ctx)
 	}
 	h.IsPruningHeld = dir.Usage().NeedsConfirmation()

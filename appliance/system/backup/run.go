@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -136,13 +137,10 @@ func (s *Service) acquireLease(ctx context.Context, id string) (release func(), 
 	waitCtx, cancel := context.WithTimeout(ctx, leaseWait)
 	defer cancel()
 	lease, err := s.cfg.Vault.AcquireLease(waitCtx, "backup/"+id)
-	switch {
-	case ctx.Err() != nil && err != nil:
-		return nil, ctx.Err()
-	case err != nil && waitCtx.Err() != nil && !s.cfg.Node.Partitioned():
-		return nil, errBusy
-	case err != nil:
-		return func() {}, nil
+	if err != nil && waitCtx.Err() != nil && !s.cfg.Node.Partitioned() {
+		return nil, cmp.Or(ctx.Err(), errBusy)
+	} else if err != nil {
+		return func() {}, ctx.Err()
 	}
 	return func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout)
@@ -189,6 +187,7 @@ func (s *Service) commitAndVerify(ctx context.Context, t Target, target format.S
 	if err != nil {
 		return 0, 0, err
 	}
+	s.job(t.ID, func(j *job) { j.writer = nil }) // that of an earlier round holds all names
 	dir, isLocal := target.(*store.Dir)
 	if isLocal {
 		replaced = -int(dir.Usage().Dropped)
@@ -238,20 +237,16 @@ func (s *Service) explain(t Target, err error) error {
 	isAny := func(targets ...error) bool {
 		return slices.ContainsFunc(targets, func(e error) bool { return errors.Is(err, e) })
 	}
-	var name string
+	name := "other"
 	switch {
 	case errors.Is(err, format.ErrFull):
 		return &i18n.Error{Key: "backup.error.full." + string(t.Kind), Args: []any{"name", t.Name}, StableCode: string(status.CodeBackupFull), Status: 507, Cause: err}
-	case err == nil || errors.Is(err, context.Canceled):
-		return err
-	case t.Kind == Directory && isAny(format.ErrNoBackup, fs.ErrNotExist, syscall.ENOTDIR):
+	case t.Kind == Directory && isAny(format.ErrNoBackup, fs.ErrNotExist, syscall.ENOTDIR, syscall.ENODEV, syscall.ENOTCONN, syscall.ESTALE):
 		name = "missing"
-	case usererror.From(err) != nil && !errors.Is(err, context.DeadlineExceeded):
-		return usererror.From(err)
 	case t.Kind == Directory && isAny(fs.ErrPermission, syscall.EROFS):
 		name = "read-only"
-	default:
-		name = "other"
+	case err == nil || errors.Is(err, context.Canceled) || usererror.From(err) != nil && !errors.Is(err, context.DeadlineExceeded):
+		return err
 	}
 	return &i18n.Error{Key: "backup.error." + name, Args: []any{"name", t.Name, "why", err.Error()}, StableCode: "backup-" + name, Status: 409, Cause: err}
 }

@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -53,9 +52,15 @@ func (s *Service) job(id string, changes ...func(*job)) job {
 func (s *Service) RunSchedule(ctx context.Context) error {
 	var runs sync.WaitGroup
 	defer runs.Wait()
+	var targets []Target
 	for started := time.Now(); ; {
-		changed, targets := s.cfg.Node.CircleChanged(), s.Targets()
-		s.cancelRemoved(targets)
+		changed, before := s.cfg.Node.CircleChanged(), targets
+		targets = s.Targets()
+		for _, old := range before {
+			if j := s.job(old.ID); j.cancel != nil && !slices.ContainsFunc(targets, func(t Target) bool { return t.ID == old.ID }) {
+				j.cancel() // a keeper has removed the target, or a merge has ended it
+			}
+		}
 		var poll <-chan time.Time // nil, so that a box without backups stays idle
 		if err := s.writePending(ctx, targets); err != nil || len(targets) > 0 {
 			poll = time.After(time.Minute)
@@ -110,21 +115,9 @@ func (s *Service) runScheduled(ctx context.Context, t Target, isRequested bool) 
 		j.isScheduled, j.lastRun, j.retryDelay = false, time.Now(), min(max(2*j.retryDelay, firstRetry), maxRetry)
 		if err == nil {
 			j.retryDelay = 0
+			s.wakeUp() // for a request that came during the run
 		}
 	})
-}
-
-// cancelRemoved stops the runs of targets that a keeper has removed or a merge has ended.
-func (s *Service) cancelRemoved(targets []Target) {
-	var ids []string
-	s.locked(func() { ids = slices.Collect(maps.Keys(s.jobs)) })
-	for _, id := range ids {
-		if j := s.job(id); j.cancel != nil && !slices.ContainsFunc(targets, func(t Target) bool { return t.ID == id }) {
-			if _, err := s.Find(id); err != nil { // it may have been added just now
-				j.cancel()
-			}
-		}
-	}
 }
 
 // writePending writes what has to wait for a majority.

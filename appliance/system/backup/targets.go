@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"errors"
-	"io/fs"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -79,7 +78,10 @@ func (s *Service) Add(ctx context.Context, t Target) (_ Target, err error) {
 		t.Box = s.cfg.Box
 		for _, old := range s.Targets() {
 			if old.Kind == t.Kind && old.Path == t.Path && old.VolumeID == t.VolumeID && (old.Box == t.Box || !s.isActive(old.Box)) {
-				t.ID, t.History.Revision = old.ID, old.History.Revision+1 // the next run finds out what the place holds
+				if list, _ := s.Snapshots(ctx, old.ID); len(list) > 0 { // otherwise it may have been emptied
+					t.History, t.Requests = old.History, old.Requests
+				}
+				t.ID, t.History.Revision = old.ID, old.History.Revision+1
 			}
 		}
 	}
@@ -148,7 +150,7 @@ func (s *Service) Find(nameOrID string) (Target, error) {
 }
 
 func errUnknownTarget(name string) error {
-	return &i18n.Error{Key: "backup.error.unknown", Args: []any{"name", name}, StableCode: "no-backup-target", Status: 404, Cause: fs.ErrNotExist}
+	return &i18n.Error{Key: "backup.error.unknown", Args: []any{"name", name}, StableCode: "no-backup-target", Status: 404}
 }
 
 // Report returns the status of each target, described in the language of tr.

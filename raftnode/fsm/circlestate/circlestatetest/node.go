@@ -63,6 +63,11 @@ func (n *Node) CopyStateFrom(other *Node) {
 // View returns the circle state. The caller must not use it while commands are applied.
 func (n *Node) View() circlestate.View { return n.machine.View(n.state) }
 
+// ViewRecords calls fn with the records of the circle state.
+func (n *Node) ViewRecords(fn func(kv.Reader) error) error {
+	return n.ViewCircleState(func(circlestate.View) error { return fn(n.state) })
+}
+
 // ViewCircleState calls fn with the circle state.
 func (n *Node) ViewCircleState(fn func(circlestate.View) error) error {
 	n.mu.Lock()

@@ -1,0 +1,114 @@
+//go:build long
+
+package appliancetest_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/status"
+	"redhen/appliance/system/backup/format"
+	"redhen/provision/ident"
+	"redhen/provision/testtier/testkit"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/placement"
+)
+
+func TestBackup_CoversSpaceOfAnotherBoxDuringWritesAndPartition(t *testing.T) {
+	withDatedCircle(t, []string{"anna", "bela"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+		t, mill, oak := v.t, boxes[0], boxes[1]
+		const id = ident.ShardID(0x7777)
+		bela, far, near := mustAccountID(t, oak, "bela"), oneChunkFile(), oneChunkFile()
+		record := circlestate.Space{ID: id, Name: circlestate.AlbumSpaceName(id), Title: "Far", OwnerID: bela, DesiredCopyCount: 1}
+		_, err := oak.RaftNode().ProposeCommand(t.Context(), circlestate.Command{CreateSpace: &circlestate.SpaceSpec{Space: record, Replicas: []placement.Replica{{ID: 1, Box: oak.ID(), Role: placement.Voter}}}})
+		must(t, err)
+		v.WaitSettled()
+		album, err := oak.Space(t.Context(), bela, record.Name)
+		must(t, err)
+		_, err = album.Put(t.Context(), "/far", strings.NewReader(string(far)), space.PutOptions{Size: int64(len(far))})
+		must(t, err)
+
+		dir := addBackupDirectory(t, mill)
+		other := signedBackupRequest(oak, api.BackupRequest{Dir: t.TempDir()})
+		if _, err := api.AddBackupDirectory.Do(t.Context(), mill.Operations(), socketCaller, other); err == nil {
+			t.Error("the keeper of another box has added a directory")
+		}
+		v.WaitSettled()
+		var writes sync.WaitGroup
+		writes.Go(func() {
+			for i := range 10 {
+				if _, err := mill.TryWrite(t.Context(), "anna", fmt.Sprint("/", i%3), oneChunkFile()); err != nil {
+					t.Error(err)
+				}
+				_ = mill.RaftNode().CollectGarbage(t.Context()) // it may have to wait for the other box
+				time.Sleep(50 * time.Millisecond)
+			}
+		})
+		mustRunBackup(t, oak) // which asks mill
+		writes.Wait()
+		if _, _, err := mill.RaftNode().StateHash(id); err == nil {
+			t.Fatal("mill has a replica of the album")
+		}
+		dir.wantFiles(far)
+
+		oak.Stop()
+		testkit.WaitUntil(t, "mill is partitioned", 5*time.Minute, time.Second, mill.RaftNode().Partitioned)
+		mill.MustWrite("anna", "/near", near)
+		b := mustRunBackup(t, mill)
+		if s := dir.wantFiles(far, near); !s.IsPartitioned || !b.IsPartitioned || b.OfflineSpaces != 1 || !hasBackupFault(t, mill, status.CodeBackupPartial) {
+			t.Errorf("without oak: %s", b.Description)
+		}
+		oak.Start()
+		v.WaitUntil("oak knows of the run", 5*time.Minute, func() bool { return oak.Backups().Report(nil)[0].IsPartitioned })
+
+		mill.Stop()
+		time.Sleep(20 * time.Second)
+		if _, err := runAllBackups(t, oak); err == nil || !strings.Contains(err.Error(), "Only mill can") {
+			t.Errorf("a run for a box that is off: %v", err)
+		}
+	})
+}
+
+// TestKinds_Split and TestKinds_Merge cover the other events that end or replace the code.
+func TestBackup_TheftReplacesTheCode(t *testing.T) {
+	withDatedCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+		t, mill, elm := v.t, boxes[0], boxes[2]
+		before, after := oneChunkFile(), oneChunkFile()
+		mill.MustWrite("anna", "/before", before)
+		old := addBackupDirectory(t, mill)
+		mustRunBackup(t, mill)
+		v.WaitSettled()
+		for _, keeper := range []string{"anna", "bela"} {
+			_, err := mill.Circle().DeclareStolen(t.Context(), "elm", "", keeper, appliancetest.PasswordFor(keeper))
+			must(t, err)
+		}
+		v.WaitUntil("the status asks for the new code", 5*time.Minute, func() bool { return hasBackupFault(t, mill, status.CodeBackupCodeUnsaved) })
+		dir := backupDirectory{t, old.path, atSocket(t, mill, api.GetBackupCode, signedBackupRequest(mill, api.BackupRequest{})).Code}
+		if _, err := dir.snapshots(); !errors.Is(err, format.ErrWrongCode) || !mill.Backups().Report(nil)[0].NeedsOldCode || hasBackupFault(t, mill, status.CodeBackupCodeUnsaved) {
+			t.Errorf("before the next run, the new code gives %v", err)
+		}
+		mill.MustWrite("anna", "/after", after)
+		mustRunBackup(t, mill)
+		if dir.wantFiles(before, after).Sequence != 2 || old.wantFiles(before).Sequence != 1 {
+			t.Error("the old code must open only the backup from before the theft")
+		}
+		if known, _ := elm.Backups().Code(""); known.String() == dir.code {
+			t.Error("the stolen box knows the new code")
+		}
+	})
+}
+
+func TestBackup_MergePreviewSaysThatBackupsEnd(t *testing.T) {
+	withDatedCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+		oak := startBoxWithCircle(v.Env, "oak", "Oak Street", "Ducks", "bert", v.Net.AddMachine())
+		addBackupDirectory(v.t, oak)
+		oak.LoggedInBrowser("bert").PostForm("/circle/join", "ticket", boxes[0].CreateTicket()).WantText("@marry.left.backups")
+	})
+}
