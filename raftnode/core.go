@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 	"redhen/raftnode/fsm/catalog"
@@ -46,7 +48,8 @@ type nodeCore struct {
 	chunkSync        *chunksync.Syncer
 	watermarkTracker *watermark.Tracker
 	backlogs         *backlog.Table
-	backlogEnded     chan struct{} // signals that this box has delivered the backlog of a space
+	backlogEnded     chan struct{}       // signals that this box has delivered the backlog of a space
+	backlogSends     *semaphore.Weighted // see backlogSendWeight
 	replicas         replicaSet
 	circleReader     *circleReader
 	contentStore     *contentStore
@@ -97,6 +100,7 @@ func newNodeCore(cfg Config) (b *nodeCore, err error) {
 	b.watermarkTracker = watermark.New(b.bootID)
 	b.watermarkTracker.OnChange(b.activitySignal.raise)
 	b.backlogs, b.backlogEnded = backlog.NewTable(cfg.Box, b.activitySignal.raise), make(chan struct{}, 1)
+	b.backlogSends = semaphore.NewWeighted(backlogSendWeight)
 	b.replicas.byShard = map[ident.ShardID]*replica{}
 	b.circleReader = &circleReader{
 		cfg: &b.cfg, circleFSM: &b.circleFSM, peerTracker: b.peerTracker, rpc: b.rpc, replicas: &b.replicas, activitySignal: &b.activitySignal,

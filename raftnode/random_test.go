@@ -235,6 +235,9 @@ func contentForOp(n int, large bool) string {
 
 func (te *testEnv) putAndRecord(ctx context.Context, b *raftnodetest.Box, name string, n int, large, mustStayVisible bool) {
 	text, runID := contentForOp(n, large), b.RunGeneration()
+	if n%3 == 0 {
+		ctx = fromPhone(ctx)
+	}
 	out, copies, err := b.PutFile(ctx, te.space, name, []byte(text))
 	if err != nil || b.RunGeneration() != runID || runID%2 == 0 {
 		return // the write was not acknowledged

@@ -175,21 +175,21 @@ func (s *Space) readForPeer(rep *replica, from ident.BoxID, q readRequest) (r re
 
 // withPeerReadView is like withReadView for a read from another box.
 func (s *Space) withPeerReadView(rep *replica, from ident.BoxID, q readRequest, fn func(readView) error) error {
-	pending := s.pendingLayersOf(rep)
+	var theirs []catalog.Write
 	for _, b := range q.RequesterPendingWrites {
 		w, err := catalog.DecodeWrite(b)
 		if err != nil || w.ID.Box != from {
 			return errors.New("read: pending write is invalid or not from the requesting box")
 		}
-		pending.outboxWrites = append(pending.outboxWrites, w)
+		theirs = append(theirs, w)
 	}
-	return rep.StateStore.ViewWithPosition(func(r kv.Reader, index, term uint64) error {
-		v, layer := pending.newReadView(rep, r, index, term), kv.NewLayer(r)
-		if _, err := applyToLayer(layer, index, pending.writes()); err != nil {
+	return s.withReadView(rep, func(v readView) error {
+		layer := kv.NewLayer(v.Reader)
+		if _, err := applyToLayer(layer, v.statePos.Index+uint64(len(v.writes())), theirs); err != nil {
 			return err
 		}
 		v.Reader = layer
-		v.uncommittedWrites = v.uncommittedRanges(pending.writes())
+		v.uncommittedWrites = mergeWriteRanges(v.uncommittedWrites, v.uncommittedRanges(theirs))
 		return fn(v)
 	})
 }

@@ -16,36 +16,80 @@ import (
 // state may not have yet. They are applied once, and the result is cached until something changes.
 // Its methods are safe for concurrent use.
 type writeOverlay struct {
-	mu                sync.Mutex // guards the fields below
-	rep               *replica
-	appliedIndex      uint64          // the state's applied index when the overlay was built
+	mu sync.Mutex // guards the fields below
+	// Without deferred files, below has all writes. With them, it has the end of the Raft log and the
+	// new directories, and above has the other writes.
+	below, above writeLayer
+	deferred     deferredOverlay
+}
+
+// overlayBase identifies the data to which a part of the overlay was applied.
+type overlayBase struct {
+	rep           *replica
+	appliedIndex  uint64
+	pendingDigest catalog.Digest
+}
+
+func (v *readView) base() overlayBase { return overlayBase{v.rep, v.statePos.Index, v.pendingDigest} }
+
+// applyTo applies the pending writes of v on top of its state, so that readers of v see them. The
+// caller must hold o.mu.
+func (o *writeOverlay) applyTo(v *readView) error {
+	if len(o.deferred.writes) == 0 {
+		o.above = writeLayer{}
+		return o.below.applyTo(v, v.writes())
+	}
+	isMkdir := func(w catalog.Write) bool { return w.Op.Kind == catalog.Mkdir }
+	first := slices.Clone(v.logTail)
+	for i, w := range v.outboxWrites {
+		if isMkdir(w) || i == 0 && v.FormatLevel() < 2 { // the first write to a space raises its level
+			first = append(first, w)
+		}
+	}
+	if err := o.below.applyTo(v, first); err != nil {
+		return err
+	}
+	rest := append(o.deferred.applyTo(v), v.outboxWrites...)
+	if o.below.dependenciesMet {
+		rest = slices.DeleteFunc(rest, isMkdir)
+	}
+	return o.above.applyTo(v, rest)
+}
+
+// reset discards the cached results of writes that may have been rejected.
+func (o *writeOverlay) reset() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.below, o.above = writeLayer{}, writeLayer{}
+}
+
+// writeLayer caches the result of applying a list of writes.
+type writeLayer struct {
+	base              overlayBase
 	writes            []catalog.Write // applied in this order
 	layer             *kv.Layer       // its base is read only while the layer is being built
-	digest            catalog.Digest  // digest of writes
+	digest            catalog.Digest  // digest of base and writes
 	uncommittedRanges []writeRange    // the writes of the overlay that the stored state does not show yet; copied to readView.uncommittedWrites
 	dependenciesMet   bool            // every write found the writes that it depends on
 }
 
-// applyTo applies the pending writes of v on top of its state, so that readers of v see them. It
-// reuses the cached result as far as possible. While the other houses are offline and writes pile
-// up, each new write is thus applied without applying the earlier ones again.
-func (o *writeOverlay) applyTo(v *readView) error {
-	r, ws := v.storedStateView.Reader, v.writes()
+// applyTo applies ws on top of what v shows. It reuses the cached result as far as possible. While
+// the other houses are offline and writes pile up, each new write is thus applied without applying
+// the earlier ones again.
+func (o *writeLayer) applyTo(v *readView, ws []catalog.Write) error {
+	r := v.Reader
 	if len(ws) == 0 {
-		o.reset()
+		*o = writeLayer{}
 		return nil
 	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if !o.canExtend(v.rep, v.statePos.Index, ws) {
-		o.rep, o.appliedIndex, o.writes, o.layer, o.dependenciesMet = v.rep, v.statePos.Index, nil, kv.NewLayer(r), true
-		o.digest, o.uncommittedRanges = catalog.Digest{}, nil
+	if !o.canExtend(v.base(), ws) {
+		*o = writeLayer{base: v.base(), layer: kv.NewLayer(r), digest: v.pendingDigest, uncommittedRanges: v.uncommittedWrites, dependenciesMet: true}
 	}
 	if more := ws[len(o.writes):]; len(more) > 0 {
 		layer := o.layer.WithBase(r)
-		unresolved, err := applyToLayer(layer, o.appliedIndex+uint64(len(o.writes)), more)
+		unresolved, err := applyToLayer(layer, o.base.appliedIndex+uint64(len(o.writes)), more)
 		if err != nil {
-			o.layer, o.dependenciesMet = nil, false
+			*o = writeLayer{}
 			return err
 		}
 		for _, w := range more {
@@ -58,18 +102,10 @@ func (o *writeOverlay) applyTo(v *readView) error {
 	return nil
 }
 
-// reset discards the cached result.
-func (o *writeOverlay) reset() {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.layer, o.writes = nil, nil
-}
-
 // canExtend reports whether the cached writes are a prefix of ws and were applied to the same
-// state.
-func (o *writeOverlay) canExtend(rep *replica, applied uint64, ws []catalog.Write) bool {
-	if o.layer == nil || o.rep != rep || o.appliedIndex != applied || len(ws) < len(o.writes) ||
-		len(ws) > len(o.writes) && !o.dependenciesMet {
+// data.
+func (o *writeLayer) canExtend(base overlayBase, ws []catalog.Write) bool {
+	if o.base != base || len(ws) < len(o.writes) || len(ws) > len(o.writes) && !o.dependenciesMet {
 		return false
 	}
 	if len(o.writes) == 0 || &ws[0] == &o.writes[0] {
@@ -87,12 +123,16 @@ func (s *Space) withView(rep *replica, fn func(catalog.View) error) error {
 // withReadView is like withView, but passes fn a [readView], which also has the log position of the
 // state and the pending writes that are applied on top of it.
 func (s *Space) withReadView(rep *replica, fn func(readView) error) error {
+	s.overlay.mu.Lock() // taken first, so that the overlay never meets an older outbox or state
+	unlock := sync.OnceFunc(s.overlay.mu.Unlock)
+	defer unlock()
 	pending := s.pendingLayersOf(rep)
 	return rep.StateStore.ViewWithPosition(func(r kv.Reader, index, term uint64) error {
 		v := pending.newReadView(rep, r, index, term)
 		if err := s.overlay.applyTo(&v); err != nil {
 			return err
 		}
+		unlock()
 		return fn(v)
 	})
 }
@@ -107,9 +147,12 @@ func (l pendingLayers) newReadView(rep *replica, r kv.Reader, index, term uint64
 // pendingLayersOf returns the writes that local readers see on top of a replica's state. Those are
 // this box's own pending writes and, while the space has no quorum, all unapplied writes in the
 // Raft log. Some of the latter may have been committed and reported to a client as durable in two
-// houses. Only an offline box knows which, so all of them are shown.
+// houses. Only an offline box knows which, so all of them are shown. The deferred writes go to the
+// overlay instead, whose lock the caller must hold.
 func (s *Space) pendingLayersOf(rep *replica) pendingLayers {
-	l := pendingLayers{outboxWrites: s.outbox.VisibleWrites()}
+	active, changes := s.outbox.TakeVisibleWrites()
+	s.overlay.deferred.update(changes)
+	l := pendingLayers{outboxWrites: active}
 	switch {
 	case rep.isLogLost():
 		l.logTail = rep.salvagedLogWrites()

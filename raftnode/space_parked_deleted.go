@@ -179,7 +179,7 @@ func (s *Space) keepInTrash(ps []catalog.Write, pending []*outbox.PendingWrite) 
 		q.IsForDeletedFile.Store(true)
 		added = append(added, q)
 	}
-	if all := s.outbox.PendingWrites(); len(ps) > 0 && len(all) > 0 {
+	if all, _ := s.outbox.ActiveWrites(); len(ps) > 0 && len(all) > 0 {
 		return all[len(all)-1].Persist()
 	}
 	return nil

@@ -24,7 +24,8 @@ var ErrShuttingDown = outbox.ErrClosed
 
 // Write applies op to the space. It returns when the write is committed and visible locally. If
 // that takes longer than [earlyAckTimeout], the space has no quorum or no majority has room, it
-// returns once the write is stored in the local journal, from which it is committed later.
+// returns once the write is stored in the local journal, from which it is committed later. See
+// also [outbox.WithEarlyAck].
 //
 // copies is the number of houses that have the write on disk. A value of 1 means that the write is
 // stored here and is still being replicated. If minCopies is 2 or more, Write returns
@@ -54,6 +55,14 @@ func (s *Space) Write(ctx context.Context, author ident.AccountID, op catalog.Op
 	}
 	if u := s.uploads.markWritten(op.Content); u != nil {
 		u.prePusher.countInto(p.AddSentBytes, 0)
+		defer func() {
+			if p.Backlogged().Err() != nil {
+				u.prePusher.abort()
+			}
+		}()
+	}
+	if minCopies < 2 && !forwarded && (s.mayBacklog(ctx, op) || p.SetsPropsOfDeferredFile()) {
+		return s.awaitOrBacklog(ctx, p)
 	}
 	s.startSending(p)
 	// mutant: acknowledge a write before a second house stores it
@@ -61,10 +70,10 @@ func (s *Space) Write(ctx context.Context, author ident.AccountID, op catalog.Op
 }
 
 // awaitResult waits for the outcome of a write. If that takes too long, the space has no quorum
-// or the write is parked, it stores the write in the local journal and acknowledges it as stored in
-// one house. forwarded means that the content did not fit on this box and is stored only on others.
-// Such a write cannot be acknowledged locally, so awaitResult keeps waiting even while the space
-// has no leader.
+// or the write is parked or backlogged, it stores the write in the local journal and acknowledges it
+// as stored in one house. forwarded means that the content did not fit on this box and is stored only
+// on others. Such a write cannot be acknowledged locally, so awaitResult keeps waiting even while the
+// space has no leader.
 func (s *Space) awaitResult(ctx context.Context, p *outbox.PendingWrite, minCopies int, forwarded bool) (catalog.Outcome, int, error) {
 	timeout := time.NewTimer(earlyAckTimeout)
 	defer timeout.Stop()
@@ -81,6 +90,8 @@ func (s *Space) awaitResult(ctx context.Context, p *outbox.PendingWrite, minCopi
 			return res.WriteOutcome, res.DurableHouseCount, nil
 		case <-parked:
 			waiting, parked = forwarded, nil
+		case <-p.Backlogged().Done():
+			waiting = false
 		case <-timeout.C:
 			waiting = false
 		case <-ticker.C:
@@ -91,7 +102,10 @@ func (s *Space) awaitResult(ctx context.Context, p *outbox.PendingWrite, minCopi
 			waiting = false
 		}
 	}
-	err := p.Persist()
+	var err error
+	if !p.IsJournaled() {
+		err = p.Persist()
+	}
 	out := catalog.Outcome{Status: catalog.Done, VersionID: p.ID}
 	switch {
 	case err != nil:
@@ -112,6 +126,7 @@ func (s *Space) awaitResult(ctx context.Context, p *outbox.PendingWrite, minCopi
 	}
 	s.notifyChanged()
 	s.core.activitySignal.raise()
+	// mutant: report a backlogged photo as stored in two houses
 	return out, 1, nil
 }
 
@@ -152,7 +167,9 @@ func (s *Space) acceptWrite(author ident.AccountID, op catalog.Op, needsCommit b
 // startSending starts sending the given pending writes to the leader, each in its own goroutine.
 func (s *Space) startSending(ps ...*outbox.PendingWrite) {
 	for _, p := range ps {
-		s.core.spawn(func(nodeCtx context.Context) { s.sendUntilResolved(nodeCtx, p) })
+		if !p.IsSending.Swap(true) {
+			s.core.spawn(func(nodeCtx context.Context) { s.sendUntilResolved(nodeCtx, p) })
+		}
 	}
 }
 
@@ -166,15 +183,18 @@ func (s *Space) sendUntilResolved(nodeCtx context.Context, p *outbox.PendingWrit
 	defer s.parked.remove(p)
 	var replacement *catalog.Op // see cancelDeletedFiles
 	for wait := minRetryDelay; ok && nodeCtx.Err() == nil; wait = min(2*wait, maxRetryDelay) {
+		attemptCtx, endAttempt := s.beginAttempt(nodeCtx, p)
 		if !s.spaceWriteWindow.acquire(nodeCtx) { // held for one attempt only, so that a stuck write does not block others
+			endAttempt()
 			return
 		}
 		w := p.ForProposal(s.formatLevel(), s.isReplicaPartitioned())
 		w.DependsOn, w.Op = after, *cmp.Or(replacement, &w.Op)
 		res, err := entry.Result{}, error(errBehindParkedWrites)
 		if !s.parked.skipsFirstAttempt(p) {
-			res, err = s.proposeWrite(withSentBytesCounter(nodeCtx, p.AddSentBytes), w)
+			res, err = s.proposeWrite(attemptCtx, w)
 		}
+		endAttempt()
 		s.spaceWriteWindow.release(err == nil && !res.NeedsRetry())
 		if err == nil && !res.NeedsRetry() && (replacement != nil || s.recordOutcomeIfFinal(p, res.WriteOutcome) && s.restoreIfRejected(nodeCtx, p, &res) || s.core.circleReader.isSpacePurged(s.id)) {
 			s.finishWrite(nodeCtx, p, res)
@@ -281,7 +301,8 @@ func (s *Space) localStateLacks(id catalog.WriteID) (lacks bool) {
 // a single read transaction, because hundreds of writes may be pending.
 // Object writes do not count, because their uploads reserve quota until the writes have ended.
 func (s *Space) uncommittedBytes() (bytes int64) {
-	if rep, ps := s.localReplica(), s.outbox.PendingWrites(); rep != nil {
+	ps, bytes := s.outbox.ActiveWrites()
+	if rep := s.localReplica(); rep != nil {
 		_ = rep.StateStore.View(func(r kv.Reader) error { // an unreadable state is treated like no state
 			for _, p := range ps {
 				if p.Op.Content != nil && !p.IsEphemeral() && !(catalog.View{Reader: r}).IsCommitted(p.ID) {

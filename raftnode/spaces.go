@@ -50,7 +50,7 @@ func (ss *spaceRegistry) Space(id ident.ShardID) *Space {
 		}
 		s.chunkBatchPusher = ss.core.chunkSync.NewBatchPusher(s.getChunk, s.core.spawn)
 		s.chunkBatchPusher.OnDiskFull = func(box ident.BoxID) { s.peerRooms.askFirst(box) }
-		s.outbox = outbox.New(ss.outboxConfig, outbox.SpaceInfo{ID: id, FormatLevel: s.formatLevel, PredictStatuses: s.predictWriteStatuses})
+		s.outbox = outbox.New(ss.outboxConfig, outbox.SpaceInfo{ID: id, FormatLevel: s.formatLevel, PredictStatuses: s.predictWriteStatuses, Send: s.startSending})
 		if ss.closed {
 			s.close()
 		}
@@ -105,11 +105,13 @@ func (ss *spaceRegistry) resumePendingWrites() {
 		if s.outbox.Backlog().Bytes > 0 { // the writes may have been parked
 			s.peerRooms.askFirst(ss.core.circleReader.allOtherBoxes()...)
 		}
-		for _, p := range s.outbox.PendingWrites() {
+		active, _ := s.outbox.ActiveWrites()
+		for _, p := range active {
 			if !s.outbox.IsCurrentIncarnation(p.ID.Incarnation) { // only writes from before the restart; those accepted since are already being sent
 				s.startSending(p)
 			}
 		}
+		s.outbox.SendDeferred()
 	}
 }
 

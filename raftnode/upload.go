@@ -15,6 +15,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode/maintenance/gc"
+	"redhen/raftnode/replica/outbox"
 	"redhen/raftnode/storage/chunk"
 	"redhen/raftnode/storage/manifest"
 )
@@ -149,7 +150,7 @@ func (u *upload) putChunk(ctx context.Context, b []byte) (h chunk.Hash, err erro
 			}
 		}
 		u.locallyStoredBytes.Add(int64(len(b)))
-		if len(b) == chunk.MaxSize && u.receivedBytes.Load() != u.expectedSize { // replicate all but the last chunk during the upload; the subsequent Space.Write sends the last one
+		if len(b) == chunk.MaxSize && u.receivedBytes.Load() != u.expectedSize && (outbox.EarlyAckFilter(ctx) == nil || !u.space.isUplinkBehind()) { // replicate all but the last chunk during the upload; the subsequent Space.Write sends the last one
 			u.prePusher.add(h)
 		}
 		return nil

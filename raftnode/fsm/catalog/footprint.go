@@ -8,12 +8,12 @@ type Footprint struct {
 	writeID      WriteID
 	op           *Op
 	createdNode  NodeID
-	touchedNames []foldedNameInDir
+	touchedNames []FootprintKey
 }
 
-// foldedNameInDir identifies a case-folded name in a directory. Names that collide at either format
-// level have the same value.
-type foldedNameInDir struct {
+// FootprintKey identifies a case-folded name in a directory or, without a name, a node. Names that
+// collide at either format level have the same value.
+type FootprintKey struct {
 	dir        NodeID
 	foldedName string
 }
@@ -23,13 +23,26 @@ type foldedNameInDir struct {
 func (o *Op) Footprint(writeID WriteID) Footprint {
 	t := Footprint{writeID: writeID, op: o, createdNode: NodeIDFor(writeID)}
 	if o.Name != "" {
-		t.touchedNames = append(t.touchedNames, foldedNameInDir{o.Dir, foldName(o.Name)}, foldedNameInDir{o.Dir, foldNameLevel1(o.Name)})
+		t.touchedNames = append(t.touchedNames, FootprintKey{o.Dir, foldName(o.Name)}, FootprintKey{o.Dir, foldNameLevel1(o.Name)})
 	}
 	if o.ToName != "" {
-		t.touchedNames = append(t.touchedNames, foldedNameInDir{o.ToDir, foldName(o.ToName)}, foldedNameInDir{o.ToDir, foldNameLevel1(o.ToName)})
+		t.touchedNames = append(t.touchedNames, FootprintKey{o.ToDir, foldName(o.ToName)}, FootprintKey{o.ToDir, foldNameLevel1(o.ToName)})
 	}
 	t.touchedNames = slices.Compact(t.touchedNames)
 	return t
+}
+
+// NodeFootprintKey returns the key of a node.
+func NodeFootprintKey(n NodeID) FootprintKey { return FootprintKey{dir: n} }
+
+// Keys returns the names and nodes of the footprint. A write that must follow the creation of a file
+// shares a key with it, unless it is a move, a removal or a purge.
+func (f Footprint) Keys() []FootprintKey {
+	keys := append(slices.Clip(f.touchedNames), NodeFootprintKey(f.createdNode))
+	if f.op.Node != RootNodeID {
+		keys = append(keys, NodeFootprintKey(f.op.Node))
+	}
+	return keys
 }
 
 // MustPrecede reports whether the later write next depends on the write of this footprint. That is
@@ -55,5 +68,5 @@ func (f Footprint) MustPrecede(next Footprint) bool {
 	if later.Node != RootNodeID && (later.Node == o.Dir || later.Node == o.ToDir) && (later.Kind == Remove || later.Kind == Move) {
 		return true
 	}
-	return slices.ContainsFunc(f.touchedNames, func(p foldedNameInDir) bool { return slices.Contains(next.touchedNames, p) })
+	return slices.ContainsFunc(f.touchedNames, func(p FootprintKey) bool { return slices.Contains(next.touchedNames, p) })
 }

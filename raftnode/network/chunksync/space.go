@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"redhen/provision/ident"
+	"redhen/raftnode/network/transport"
 	"redhen/raftnode/storage/chunk"
 )
 
@@ -19,6 +20,13 @@ func WithSpace(ctx context.Context, space ident.ShardID) context.Context {
 func spaceFromContext(ctx context.Context) ident.ShardID {
 	space, _ := ctx.Value(spaceContextKey{}).(ident.ShardID)
 	return space
+}
+
+type priorityContextKey struct{}
+
+// WithPriority returns a context whose pushes have the given priority, except in a batch.
+func WithPriority(ctx context.Context, p transport.Priority) context.Context {
+	return context.WithValue(ctx, priorityContextKey{}, p)
 }
 
 // spaceIDForPeer returns the space ID that [WithSpace] stored in ctx, to be sent with a chunk to

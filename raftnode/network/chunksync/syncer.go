@@ -210,6 +210,9 @@ func (x *Syncer) dial(ctx context.Context, to ident.BoxID, service string) (*wat
 		release()
 		return nil, err
 	}
+	if p, ok := ctx.Value(priorityContextKey{}).(transport.Priority); ok {
+		transport.SetPriority(s, p)
+	}
 	f := newWatchedStream(ctx, s, x.cfg.StallTimeout)
 	f.releaseSlot, f.checkHold = release, checkHold
 	return f, nil

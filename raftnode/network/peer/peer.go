@@ -152,6 +152,13 @@ func (t *Tracker) MayBeOnline(box ident.BoxID) bool {
 	return box == t.self || t.now().Sub(t.startedAt) < OfflineTimeout || !t.HasTimedOut(heardAt, OfflineTimeout)
 }
 
+// RTT returns the round-trip time of a box's last heartbeat, or zero if it is unknown.
+func (t *Tracker) RTT(box ident.BoxID) time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.rttByBox[box]
+}
+
 // SortByRTT returns the boxes sorted by the round-trip time of their last heartbeat. Boxes from
 // which an expected message is late, or that have no round-trip time, come last.
 func (t *Tracker) SortByRTT(boxes []ident.BoxID) []ident.BoxID {

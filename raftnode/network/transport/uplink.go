@@ -11,6 +11,7 @@ type Priority uint8
 
 const (
 	PriorityBackground  Priority = iota // replication of an additional copy of data, for which nobody is waiting
+	PriorityBacklog                     // a write that is already acknowledged being replicated to a second house
 	PriorityNormal                      // a write being replicated to a second house; also the default
 	PriorityInteractive                 // a user is waiting to read the data
 )
@@ -28,7 +29,7 @@ func SetPriority(s Stream, r Priority) {
 // maxYieldTime returns the longest time for which one piece of a write with this priority waits for
 // streams of higher priority.
 func (p Priority) maxYieldTime() time.Duration {
-	if p == PriorityBackground {
+	if p < PriorityNormal {
 		return time.Second
 	}
 	return 100 * time.Millisecond

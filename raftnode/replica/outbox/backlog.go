@@ -8,7 +8,10 @@ import (
 
 // MarkParked records that the write cannot commit soon, because it waits for free space at another
 // box or for a write that does. The mark is permanent.
-func (p *PendingWrite) MarkParked() { p.parkOnce.Do(func() { close(p.parked) }) }
+func (p *PendingWrite) MarkParked() {
+	p.parkOnce.Do(func() { close(p.parked) })
+	p.outbox.SendDeferred()
+}
 
 // ParkedChan returns a channel that [PendingWrite.MarkParked] closes.
 func (p *PendingWrite) ParkedChan() <-chan struct{} { return p.parked }
@@ -58,6 +61,8 @@ func (p *PendingWrite) AddSentBytes(n int64) {
 	p.sentBytes, p.outbox.sentBytes = p.sentBytes+n, p.outbox.sentBytes+n
 }
 
+func (p *PendingWrite) hasChunks() bool { return p.Op.Content != nil && len(p.Op.Content.Chunks) > 0 }
+
 func (p *PendingWrite) contentSize() int64 {
 	if p.Op.Content == nil {
 		return 0
@@ -79,7 +84,12 @@ type Backlog struct {
 func (o *Outbox) Backlog() Backlog {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	b := Backlog{TotalSentBytes: o.sentBytes}
+	d := &o.deferred
+	b := Backlog{WriteCount: d.writeCount, Bytes: d.bytes, UnsentBytes: d.bytes, TotalSentBytes: o.sentBytes}
+	// mutant: leave the deferred files out of the reported backlog
+	if d.writeCount > 0 {
+		b.OldestTime = d.files[0].writes[0].Time
+	}
 	for _, p := range o.writes {
 		if !p.acked && !p.holdsRestoredContent() || p.committedStatus != 0 || p.IsForDeletedFile.Load() {
 			continue

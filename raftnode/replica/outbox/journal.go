@@ -34,7 +34,10 @@ func (o *Outbox) openJournal() error {
 	o.journal, o.visibleWritesCache = j, nil
 	for _, w := range j.UnresolvedWrites() {
 		w.DedupFloor = 0 // DedupFloor claims that earlier writes are committed, which may be true only in a state that has since diverged
-		o.enqueue(w, true)
+		// The journal does not record which writes were backlogged. Small files are quick to send.
+		if p := o.enqueue(w, true); p.hasChunks() || p.Op.Content == nil || len(o.writes) > maxActiveWrites/4 {
+			o.tryDefer(p)
+		}
 	}
 	return nil
 }
@@ -66,7 +69,7 @@ func (o *Outbox) Sync() error {
 // Close saves the pending writes to the journal, so that a graceful shutdown loses no write that
 // was in flight. The outbox accepts no more writes afterwards.
 func (o *Outbox) Close() error {
-	err := o.persistUpTo(nil, false)
+	err := o.persistUpTo(nil, false, false)
 	return errors.Join(err, o.closeJournal(func() error {
 		o.closed = true
 		return nil

@@ -13,6 +13,7 @@
 package outbox
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"slices"
@@ -47,6 +48,9 @@ type SpaceInfo struct {
 	// PredictStatuses returns the status that each write would get if the writes were applied to
 	// the space as readers at this box currently see it. A status is zero if it is unknown.
 	PredictStatuses func([]catalog.Write) []catalog.Status
+	// Send starts sending a write that was passed to [PendingWrite.Defer] or found in the journal.
+	// It must not block or call the outbox.
+	Send func(...*PendingWrite)
 }
 
 // Outbox holds the uncommitted writes of one space. Its methods and those of [PendingWrite] are
@@ -64,16 +68,20 @@ type Outbox struct {
 	incarnation             uint64     // random part of the IDs of new writes; 0 before the first write
 	incarnationEra          uint64     // the space's era (number of forced restarts without some of its boxes) when incarnation was chosen
 	lastSeq                 uint64
-	sentBytes               int64            // see Backlog.TotalSentBytes
-	writes                  []*PendingWrite  // in queue order
-	journal                 *journal.Journal // nil until needed; changed only with both locks held
+	sentBytes               int64           // see Backlog.TotalSentBytes
+	writes                  []*PendingWrite // the active writes, in queue order
+	deferred                deferredQueue
+	deferredChanges         map[catalog.NodeID][]*PendingWrite // see TakeVisibleWrites
+	journal                 *journal.Journal                   // nil until needed; changed only with both locks held
 	closed                  bool
-	visibleWritesCache      []catalog.Write // last result of VisibleWrites, or nil; replaced, never modified
+	visibleWritesCache      []catalog.Write // last result of visibleActiveWrites, or nil; replaced, never modified
 	visibleWritesCacheLevel uint64          // data format version of the writes in visibleWritesCache
 }
 
 // New returns an empty outbox. [LoadJournals] adds the writes left by earlier runs.
-func New(cfg Config, space SpaceInfo) *Outbox { return &Outbox{cfg: cfg, spaceInfo: space} }
+func New(cfg Config, space SpaceInfo) *Outbox {
+	return &Outbox{cfg: cfg, spaceInfo: space, deferredChanges: map[catalog.NodeID][]*PendingWrite{}}
+}
 
 // EnqueueNewWrite queues a new write. It assigns the write's ID and timestamp, and records which queued
 // writes it depends on.
@@ -94,7 +102,10 @@ func (o *Outbox) EnqueueNewWrite(w catalog.Write, level, era uint64, noEarlyAck 
 	w.ID = catalog.WriteID{Box: o.cfg.Box, Incarnation: o.incarnation, Seq: o.lastSeq + 1}
 	w.Time, w.DedupFloor = o.cfg.Now().UnixMilli(), w.ID.Seq
 	footprint := footprintOf(&w)
-	for _, p := range slices.Backward(o.writes) {
+	if o.deferred.writeCount > 0 {
+		w.DedupFloor = 0
+	}
+	for _, p := range slices.Backward(append(o.deferred.possibleDependencies(&w.Op, footprint), o.writes...)) {
 		if len(w.DependsOn) < catalog.MaxWriteDependencies && p.footprint.MustPrecede(footprint) {
 			w.DependsOn = append(w.DependsOn, p.ID)
 		}
@@ -148,7 +159,7 @@ func (o *Outbox) AddRecoveredWrites(ws []catalog.Write, visible bool) (added []*
 	defer o.mu.Unlock()
 	o.visibleWritesCache = nil
 	for _, w := range ws {
-		if o.findByID(w.ID) == nil {
+		if o.findActive(w.ID) == nil && o.deferred.fileOf(w.ID) == nil {
 			p := o.enqueue(w, false)
 			p.forceVisible, p.noEarlyAck = visible, !visible
 			added = append(added, p)
@@ -161,32 +172,43 @@ func (o *Outbox) AddRecoveredWrites(ws []catalog.Write, visible bool) (added []*
 // journal format (level 1) does not record which writes were acknowledged, so all journaled writes
 // in that format count as acknowledged. The caller must hold mu.
 func (o *Outbox) enqueue(w catalog.Write, journaled bool) *PendingWrite {
-	p := &PendingWrite{Write: w, outbox: o, journaled: journaled, acked: w.EarlyAck || journaled && w.FormatLevel == 0, done: make(chan struct{}), parked: make(chan struct{})}
-	p.footprint = footprintOf(&p.Write)
+	p := o.newPendingWrite(w, journaled, w.EarlyAck || journaled && w.FormatLevel == 0)
 	o.writes = append(o.writes, p)
 	return p
 }
 
-// findByID returns the queued write with the given ID, or nil. The caller must hold mu.
-func (o *Outbox) findByID(id catalog.WriteID) *PendingWrite {
+func (o *Outbox) newPendingWrite(w catalog.Write, journaled, acked bool) *PendingWrite {
+	p := &PendingWrite{Write: w, outbox: o, journaled: journaled, acked: acked, done: make(chan struct{}), parked: make(chan struct{})}
+	p.footprint = footprintOf(&p.Write)
+	p.backlogged, p.markBacklogged = context.WithCancel(context.Background())
+	return p
+}
+
+// findActive returns the active write with the given ID, or nil. The caller must hold mu.
+func (o *Outbox) findActive(id catalog.WriteID) *PendingWrite {
 	if i := slices.IndexFunc(o.writes, func(p *PendingWrite) bool { return p.ID == id }); i >= 0 {
 		return o.writes[i]
 	}
 	return nil
 }
 
+// allWrites returns a new list of the deferred and the active writes. The caller must hold mu.
+func (o *Outbox) allWrites() []*PendingWrite {
+	return append(o.deferred.appendWrites(nil), o.writes...)
+}
+
 // Persist saves the write, and every write queued before it, to the journal.
-func (p *PendingWrite) Persist() error { return p.outbox.persistUpTo(p, false) }
+func (p *PendingWrite) Persist() error { return p.outbox.persistUpTo(p, false, false) }
 
 // PersistAll saves every write to the journal, including those whose only durable record is the
 // raft log. It is called before that log is discarded.
-func (o *Outbox) PersistAll() error { return o.persistUpTo(nil, true) }
+func (o *Outbox) PersistAll() error { return o.persistUpTo(nil, true, false) }
 
-func (o *Outbox) persistUpTo(upTo *PendingWrite, includeVisible bool) error {
+func (o *Outbox) persistUpTo(upTo *PendingWrite, includeVisible, skipEarlier bool) error {
 	o.journalMu.Lock()
 	defer o.journalMu.Unlock()
 	unjournaled := o.unjournaledWrites(upTo, includeVisible)
-	if len(unjournaled) == 0 {
+	if unjournaled = slices.DeleteFunc(unjournaled, func(p *PendingWrite) bool { return skipEarlier && p != upTo }); len(unjournaled) == 0 {
 		return nil
 	}
 	if err := o.appendToJournal(o.prepareForJournal(unjournaled)); err != nil {
@@ -228,6 +250,17 @@ func (o *Outbox) unjournaledWrites(upTo *PendingWrite, includeVisible bool) (unj
 func (o *Outbox) VisibleWrites() []catalog.Write {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if o.deferred.writeCount == 0 {
+		return o.visibleActiveWrites()
+	}
+	var ws []catalog.Write
+	for _, p := range o.deferred.appendWrites(nil) {
+		ws = append(ws, p.atFormatLevel(p.FormatLevel))
+	}
+	return append(ws, o.visibleActiveWrites()...)
+}
+
+func (o *Outbox) visibleActiveWrites() []catalog.Write {
 	if len(o.writes) == 0 {
 		return nil
 	}
@@ -242,11 +275,12 @@ func (o *Outbox) VisibleWrites() []catalog.Write {
 	return slices.Clip(o.visibleWritesCache)
 }
 
-// PendingWrites returns all queued writes in order.
+// PendingWrites returns all queued writes, each after those that it depends on, except that a
+// deferred file precedes the creation of its directory.
 func (o *Outbox) PendingWrites() []*PendingWrite {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return slices.Clone(o.writes)
+	return o.allWrites()
 }
 
 // PendingIDs returns the IDs of all queued writes. The caller may modify the map.
@@ -273,8 +307,8 @@ type Status struct {
 func (o *Outbox) Status() Status {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	st := Status{PendingWriteCount: len(o.writes), JournalRepaired: o.journal != nil && o.journal.WasRepaired()}
-	for _, p := range o.writes {
+	st := Status{PendingWriteCount: len(o.writes) + o.deferred.writeCount, JournalRepaired: o.journal != nil && o.journal.WasRepaired()}
+	for _, p := range o.allWrites() {
 		if p.IsForDeletedFile.Load() {
 			st.PendingWriteCount--
 			st.DeletedFileWriteCount++

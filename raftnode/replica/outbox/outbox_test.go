@@ -34,7 +34,7 @@ func openTestOutbox(t *testing.T, dir string) *Outbox {
 			predicted = append(predicted, map[string]catalog.Status{"taken": catalog.PreconditionFailed}[w.Op.Name])
 		}
 		return predicted
-	}})
+	}, func(...*PendingWrite) {}})
 	_, err = LoadJournals(cfg, func(ident.ShardID) *Outbox { return o })
 	must(t, err)
 	t.Cleanup(func() { o.Close() })

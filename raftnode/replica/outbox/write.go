@@ -20,6 +20,9 @@ type PendingWrite struct {
 	// is not counted as pending.
 	IsForDeletedFile atomic.Bool
 
+	// IsSending is set by the sender, so that it sends the write only once.
+	IsSending atomic.Bool
+
 	outbox     *Outbox
 	footprint  catalog.Footprint
 	noEarlyAck bool          // the write must not be acknowledged before commit
@@ -28,11 +31,15 @@ type PendingWrite struct {
 	parked     chan struct{} // closed by MarkParked
 	parkOnce   sync.Once
 
+	backlogged     context.Context // see Backlogged
+	markBacklogged context.CancelFunc
+
 	// The fields below are guarded by Outbox.mu.
 	journaled        bool
 	forceVisible     bool // readers see the write even if it is not journaled: it is in the raft log, or committed but not applied here
 	dropped          bool // the write has been removed from the queue of pending writes
 	acked            bool
+	hadItsTurn       bool            // SendDeferred has activated the write
 	waiters          []*PendingWrite // see Waiters
 	sentBytes        int64           // see AddSentBytes
 	committedStatus  catalog.Status  // the committed outcome; zero until it is known
@@ -41,13 +48,17 @@ type PendingWrite struct {
 
 // WaitForDependencies waits until raft has decided all writes that this write depends on, and
 // returns the DependsOn list to propose. It returns false if ctx is done first. A write that waits
-// for a parked write is parked too.
+// for a parked write is parked too. A small write that waits for a backlogged one is backlogged.
 //
 // If required is not nil, the write also waits for the earlier writes that it maps to true. It then
 // overtakes any other dependency as soon as that is parked.
 func (p *PendingWrite) WaitForDependencies(ctx context.Context, required map[catalog.WriteID]bool) (dependsOn []catalog.WriteID, ok bool) {
 	dependsOn = p.DependsOn
-	for _, q := range p.findDependencies(required) {
+	dependencies := p.findDependencies(required)
+	if !p.noEarlyAck && !p.hasChunks() && slices.ContainsFunc(dependencies, func(q *PendingWrite) bool { return q.backlogged.Err() != nil && !q.isResolved() }) {
+		p.markBacklogged()
+	}
+	for _, q := range dependencies {
 		select {
 		case <-q.done:
 		case <-q.parked:
@@ -72,7 +83,7 @@ func (p *PendingWrite) WaitForDependencies(ctx context.Context, required map[cat
 }
 
 // findDependencies returns the queued writes that this write follows, and registers it as a waiter
-// of those that it cannot overtake.
+// of those that it cannot overtake. The deferred files in its DependsOn list are sent out of turn.
 //
 // The removal of a directory follows all earlier moves, because any of them may take something out
 // of that directory, at any depth. The write's DependsOn list is too small to hold them all.
@@ -81,10 +92,20 @@ func (p *PendingWrite) findDependencies(required map[catalog.WriteID]bool) (list
 	if !mayRemoveDir && len(p.DependsOn)+len(required) == 0 {
 		return nil
 	}
+	defer p.outbox.SendDeferred()
 	p.outbox.mu.Lock()
 	defer p.outbox.mu.Unlock()
-	position := slices.Index(p.outbox.writes, p)
-	for i, q := range p.outbox.writes {
+	for _, id := range p.DependsOn {
+		if f := p.outbox.deferred.fileOf(id); f != nil {
+			p.outbox.activate(f)
+		}
+	}
+	queued := p.outbox.writes
+	if required != nil {
+		queued = p.outbox.allWrites()
+	}
+	position := slices.Index(queued, p)
+	for i, q := range queued {
 		if required[q.ID] || slices.Contains(p.DependsOn, q.ID) || mayRemoveDir && q.Op.Kind == catalog.Move && i < position && q.isOlderThan(p) {
 			if list = append(list, q); required == nil || required[q.ID] {
 				q.waiters = append(q.waiters, p)
@@ -114,6 +135,7 @@ func (p *PendingWrite) isOlderThan(q *PendingWrite) bool {
 // stays queued, so that readers at this box still see it, until [PendingWrite.Drop] or
 // [PendingWrite.Requeue] is called.
 func (p *PendingWrite) Resolve(res entry.Result, stateLags bool) {
+	defer p.outbox.SendDeferred()
 	p.outbox.mu.Lock()
 	defer p.outbox.mu.Unlock()
 	p.result, p.committedStatus, p.forceVisible, p.outbox.visibleWritesCache = res, res.WriteOutcome.Status, stateLags, nil
@@ -133,9 +155,11 @@ func (p *PendingWrite) WaitForResult() entry.Result {
 	return p.result
 }
 
-func (p *PendingWrite) isResolved() bool {
+func (p *PendingWrite) isResolved() bool { return isClosed(p.done) }
+
+func isClosed(c <-chan struct{}) bool {
 	select {
-	case <-p.done:
+	case <-c:
 		return true
 	default:
 		return false
@@ -169,7 +193,7 @@ func (p *PendingWrite) Requeue() *PendingWrite {
 	if i < 0 {
 		return nil
 	}
-	o.writes[i] = &PendingWrite{Write: p.Write, outbox: o, footprint: p.footprint, journaled: p.journaled, acked: !p.committedStatus.IsRejected(), done: make(chan struct{}), parked: make(chan struct{})}
+	o.writes[i] = o.newPendingWrite(p.Write, p.journaled, !p.committedStatus.IsRejected())
 	o.visibleWritesCache = nil
 	return o.writes[i]
 }

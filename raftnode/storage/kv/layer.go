@@ -53,6 +53,9 @@ func (l *Layer) Put(key, value []byte) {
 // Delete implements Writer.
 func (l *Layer) Delete(key []byte) { l.changes.Set(string(key), nil) }
 
+// Revert discards the layer's change to a key, so that the base's value shows again.
+func (l *Layer) Revert(key []byte) { l.changes.Delete(string(key)) }
+
 // Scan implements [Reader]. It merges the layer's changes into the scan of the base.
 func (l *Layer) Scan(prefix, from []byte) iter.Seq2[[]byte, []byte] {
 	if l.changes.Len() == 0 {
