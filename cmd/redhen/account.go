@@ -103,14 +103,17 @@ func (a *app) accountRemoveCommand() *cobra.Command {
 }
 
 func (a *app) appPasswordAddCommand() *cobra.Command {
-	return &cobra.Command{
+	var waits bool
+	cmd := &cobra.Command{
 		Use: "add LOGIN LABEL", Short: "Create an app password", Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return printResponse(cmd.Context(), a, api.AddAppPassword, api.AddAppPasswordRequest{Login: args[0], Label: args[1]}, func(w io.Writer, d api.AppPassword) {
+			return printResponse(cmd.Context(), a, api.AddAppPassword, api.AddAppPasswordRequest{Login: args[0], Label: args[1], WaitsForBackup: waits}, func(w io.Writer, d api.AppPassword) {
 				fmt.Fprintf(w, "Password for %s (ID %s):\n\n    %s\n\nCopy it now. It is not stored and cannot be shown again.\n", d.Label, d.ID, d.Password)
 			})
 		},
 	}
+	cmd.Flags().BoolVar(&waits, "wait-for-backup", false, "make a phone's photos wait for a second house, if its app deletes them")
+	return cmd
 }
 
 func (a *app) appPasswordListCommand() *cobra.Command {

@@ -32,17 +32,23 @@ func IsPhoneApp(agent string) bool {
 type request struct {
 	tracker    *Tracker
 	isPhoneApp bool
-	deviceID   atomic.Pointer[string] // nil unless an app password has authenticated the request
+	accountID  atomic.Pointer[ident.AccountID] // set before deviceID
+	deviceID   atomic.Pointer[string]          // nil unless an app password has authenticated the request
 }
 
 type requestKey struct{}
 
 // Middleware returns a handler that records the use of app passwords in next. It also enables
-// [RecordUpload] and [MarkIfDeleted] for the request.
+// [RecordUpload] and [MarkIfDeleted] for the request, and early acknowledgements for a phone app.
 func (t *Tracker) Middleware(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		q := &request{tracker: t, isPhoneApp: IsPhoneApp(r.UserAgent())}
-		ctx := account.WithAppPasswordObserver(r.Context(), func(id ident.AccountID, device string) {
+		ctx := r.Context()
+		if q.isPhoneApp && (strings.HasPrefix(r.URL.Path, "/remote.php/dav/uploads/") || r.Method == http.MethodPut && strings.HasPrefix(r.URL.Path, "/remote.php/")) {
+			ctx = withEarlyAckIf(r, func() bool { return q.deviceID.Load() != nil && !t.Waits(*q.accountID.Load(), *q.deviceID.Load()) })
+		}
+		ctx = account.WithAppPasswordObserver(ctx, func(id ident.AccountID, device string) {
+			q.accountID.Store(&id)
 			q.deviceID.Store(&device)
 			t.recordContact(id, device, r)
 		})

@@ -93,9 +93,10 @@ func (t *Tracker) Overview(id ident.AccountID) (o Overview, _ error) {
 
 // NewestCommittedPhoto returns the date of the device's newest photo that a majority of the voters
 // is known to have stored, or the zero time. Whether those are in two houses is for the caller to
-// check.
+// check. Apps upload photos in any order, so a photo counts only if no older one is still waiting.
 func (t *Tracker) NewestCommittedPhoto(ctx context.Context, s Status) time.Time {
-	i := slices.IndexFunc(s.photos, t.commitCheck(ctx, s.space))
+	waiting, isCommitted := t.cfg.OpenSpace(s.space).EarliestUnreplicated()/1000, t.commitCheck(ctx, s.space)
+	i := slices.IndexFunc(s.photos, func(p photo) bool { return p.Time < waiting && isCommitted(p) })
 	if i < 0 {
 		return time.Time{}
 	}

@@ -88,6 +88,8 @@ type RemoveAccountRequest struct {
 type AddAppPasswordRequest struct {
 	Login string `json:"-" path:"login" self:"true"`
 	Label string `json:"label"`
+	// WaitsForBackup makes a phone app's photos wait for a second house even on a slow uplink.
+	WaitsForBackup bool `json:"waitForBackup,omitempty"`
 	// ID, CreatedAt and Password are ignored. Earlier clients send them.
 	ID        string    `json:"id,omitempty"`
 	CreatedAt time.Time `json:"created,omitzero"`

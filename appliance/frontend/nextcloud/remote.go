@@ -109,6 +109,10 @@ func (q *request) admitListing(kind syncguard.ListingKind) error {
 	}
 	ctx, cancel := context.WithTimeout(q.r.Context(), phoneReadBarrierTimeout)
 	defer cancel()
+	if q.r.Header.Get("Depth") == "0" { // an app asks about each photo that it has uploaded, which must not cost a round trip
+		q.targetMount.Files.CatchUp(ctx, true)
+		return nil
+	}
 	_ = q.targetMount.ReadState.Barrier(ctx) // ignore the error: for a phone app, a stale listing is better than none
 	return nil
 }

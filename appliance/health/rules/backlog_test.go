@@ -65,12 +65,12 @@ func TestSummary_DescribesBacklog(t *testing.T) {
 	}
 }
 
-func TestSpace_WithParkedWritesIsOnlyPartlyBackedUp(t *testing.T) {
+func TestSpace_WithWaitingWritesIsOnlyPartlyBackedUp(t *testing.T) {
 	for _, isParked := range []bool{false, true} {
 		f := factsWithBacklog(healthtest.HealthyFacts(3), 1, func(e *backlog.Entry) { e.IsParked = isParked })
 		s, _ := rules.BuildReport(f).SpaceByName("ada")
 		for _, text := range []string{s.Description, status.DescribeBackup(i18n.English(), s, 3)} {
-			if strings.Contains(text, "partly backed up") != isParked || strings.Contains(text, "in 3 houses") == isParked {
+			if !strings.Contains(text, "partly backed up") || strings.Contains(text, "in 3 houses") {
 				t.Errorf("parked %v: %q", isParked, text)
 			}
 		}

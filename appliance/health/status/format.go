@@ -86,7 +86,7 @@ func DescribeSpace(tr *i18n.Translator, s Space) string {
 		return tr.Translate("space.unknown", "title", title)
 	case len(s.HousesWithCompleteCopy) == 0:
 		return tr.Translate("space.nowhere", "title", title)
-	case len(s.HousesWithCompleteCopy) > 1 && s.ParkedBytes() > 0:
+	case len(s.HousesWithCompleteCopy) > 1 && (s.ParkedBytes() > 0 || s.UnreplicatedWrites > 0):
 		return tr.Translate("space.partly", "title", title) + describeBacklog(tr, s)
 	}
 	return tr.Translate("space.complete", "title", title, "n", len(s.HousesWithCompleteCopy), "houses", tr.JoinList(s.HousesWithCompleteCopy)) + describeBacklog(tr, s)
@@ -109,7 +109,7 @@ func DescribeBackup(tr *i18n.Translator, s Space, houseCount int) string {
 		return tr.Translate("backups.nowhere")
 	case n == 1:
 		return tr.Translate("backups.single", "house", s.HousesWithCompleteCopy[0]) + describeBacklog(tr, s)
-	case s.ParkedBytes() > 0:
+	case s.ParkedBytes() > 0 || s.UnreplicatedWrites > 0:
 		return tr.Translate("backups.partly") + describeBacklog(tr, s)
 	case n < houseCount:
 		return tr.Translate("backups.some", "n", n, "houses", tr.JoinList(s.HousesWithCompleteCopy)) + describeBacklog(tr, s)

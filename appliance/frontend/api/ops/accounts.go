@@ -7,15 +7,17 @@ import (
 
 	"redhen/appliance/account/audit"
 	"redhen/appliance/circle"
+	"redhen/appliance/feature/device"
 	"redhen/appliance/frontend/api"
 	"redhen/provision/ident"
 )
 
 // Accounts manages the users of the circle and their passwords.
 type Accounts struct {
-	Circle *circle.Circle
-	Spaces SpaceProvider
-	Audit  *audit.Log
+	Circle  *circle.Circle
+	Spaces  SpaceProvider
+	Audit   *audit.Log
+	Devices *device.Tracker // may be nil
 }
 
 // Operations returns the operations of this family.
@@ -112,6 +114,9 @@ func (s Accounts) addAppPassword(ctx context.Context, by api.Caller, in api.AddA
 	id, password, err := s.Circle.AddAppPassword(ctx, in.Login, in.Label)
 	user, _ := s.Circle.Account(in.Login) // without the account, err is set
 	auditFor(s.Audit, by, user.ID).RecordCommand(err, user.ID, audit.AppPassword, in.Label, id)
+	if err == nil && !in.WaitsForBackup {
+		_ = s.Devices.SetWaits(ctx, user.ID, id, false) // if this fails, the device waits, and its page says so
+	}
 	return api.AppPassword{ID: id, Label: in.Label, CreatedAt: time.Now(), Password: password}, err
 }
 

@@ -16,14 +16,17 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/net/webdav"
+
 	"redhen/cmd/redhen/boxproc"
 	"redhen/cmd/redhen/e2e/homenet"
 	"redhen/provision/testtier/testkit"
 )
 
 var (
-	programFlag  = flag.String("program", "", "the redhen that is measured")
-	serveDirFlag = flag.String("serve", "", "be the plain file server of this folder")
+	programFlag   = flag.String("program", "", "the redhen that is measured")
+	serveDirFlag  = flag.String("serve", "", "be the plain file server of this folder")
+	webDAVDirFlag = flag.String("webdav", "", "be the plain WebDAV server of this folder")
 )
 
 // Settings for polling. The timeout is generous because some machines are slow.
@@ -36,6 +39,11 @@ func TestMain(m *testing.M) {
 	switch flag.Parse(); {
 	case *serveDirFlag != "":
 		fmt.Fprintln(os.Stderr, http.ListenAndServe(":8081", http.FileServer(http.Dir(*serveDirFlag))))
+		os.Exit(1)
+	case *webDAVDirFlag != "":
+		http.Handle("/", &webdav.Handler{FileSystem: webdav.Dir(*webDAVDirFlag), LockSystem: webdav.NewMemLS()})
+		http.HandleFunc("/ready", func(http.ResponseWriter, *http.Request) {})
+		fmt.Fprintln(os.Stderr, http.ListenAndServe(":8082", nil))
 		os.Exit(1)
 	case *programFlag == "":
 		os.Exit(m.Run())

@@ -43,6 +43,11 @@ func TestDevices_SetupEndsWithTheFirstPhoto(t *testing.T) {
 	send(http.MethodDelete, nil)
 	send(http.MethodPut, photo)
 	p.visitAndCheckPage(mill.URL(), "devices", "/devices", "Keep them on the device")
+	p.tap("Check backup")
+	p.tap("My phone’s app deletes photos")
+	p.tap("Save")
+	p.waitForText("Setting saved.")
+	p.checkPage("device-waits")
 	p.visitAndCheckPage(mill.URL(), "reuploads", "/devices/deleted", "IMG_0001.jpg")
 	if testtier.Night {
 		p.setLanguage("de")

@@ -66,6 +66,7 @@ func (p *Pages) Routes() page.Routes {
 		"GET " + devicesPath:                    p.handleDevicesPage,
 		"GET " + devicesPath + "/{id}":          p.withDevice(handleSetupPage),
 		"POST " + devicesPath + "/{id}/dismiss": p.withDevice(p.handleDismiss),
+		"POST " + devicesPath + "/{id}/wait":    page.WithCommitTimeout(page.WithForm(p.handleSetWaits)),
 		"GET /live/devices/{id}":                p.handleLiveSetup,
 		"GET " + reuploadsPath:                  p.handleReuploadsPage,
 		"POST " + reuploadsPath:                 page.WithForm(p.handleReuploadsAction),
@@ -146,7 +147,7 @@ func (p *Pages) summarizeReplication(q *page.Request) replicationSummary {
 		return replicationSummary{StatusText: q.Translate("calm.unknown")}
 	}
 	s, _ := r.SpaceByName(q.UserSession.LoginName)
-	return replicationSummary{StatusText: r.SummaryFor(q.Translator, q.UserSession.LoginName, q.IsKeeper()).Text, SafeToDeleteFromPhone: len(s.HousesWithCompleteCopy) > 1 && !s.LacksQuorum}
+	return replicationSummary{StatusText: r.SummaryFor(q.Translator, q.UserSession.LoginName, q.IsKeeper()).Text, SafeToDeleteFromPhone: len(s.HousesWithCompleteCopy) > 1 && !s.LacksQuorum && s.UnreplicatedWrites+len(s.Backlogs) == 0}
 }
 
 // connectBody is the template data of the "Connect" page. If NewPassword is set, it is the data of

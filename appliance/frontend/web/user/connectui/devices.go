@@ -35,6 +35,7 @@ type deviceView struct {
 	Connection, Photos, Waiting string
 	DeletionAdvice              string // which photos the user can delete from the device, if any
 	Problem                     *page.ActionCard
+	Waits                       bool // its uploads wait for a second house
 }
 
 // ago says how long ago t was.
@@ -64,7 +65,7 @@ func (p *Pages) newestBackedUp(q *page.Request, r status.Report, s device.Status
 }
 
 func (p *Pages) describeDevice(q *page.Request, r status.Report, s device.Status) deviceView {
-	v := deviceView{Status: s, Connection: q.Translate("devices.unseen"), Problem: findProblem(q, r, s)}
+	v := deviceView{Status: s, Connection: q.Translate("devices.unseen"), Problem: findProblem(q, r, s), Waits: p.Devices.Waits(q.UserSession.Account, s.ID)}
 	if !s.LastSeen.IsZero() {
 		v.Connection = q.Translate("devices.seen", "ago", ago(q, s.LastSeen))
 	}
@@ -224,6 +225,15 @@ func (p *Pages) handleDismiss(q *page.Request, v deviceView) error {
 	p.Devices.Dismiss(q.UserSession.Account, v.Status)
 	q.Redirect("/")
 	return nil
+}
+
+func (p *Pages) handleSetWaits(q *page.Request, f *page.Form) error {
+	return p.withDevice(func(q *page.Request, v deviceView) error {
+		if err := p.Devices.SetWaits(q.R.Context(), q.UserSession.Account, v.ID, f.Get("deletes") != ""); err != nil {
+			return err
+		}
+		return q.RedirectWithMessage(devicesPath+"/"+v.ID, q.Translate("devices.wait.saved"))
+	})(q)
 }
 
 func (p *Pages) devicesEntry(q *page.Request) (page.MenuEntry, bool) {

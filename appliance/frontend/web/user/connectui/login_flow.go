@@ -123,6 +123,9 @@ func (p *Pages) handleApproveClient(q *page.Request, f *page.Form) error {
 	}
 	// If the account has too many app passwords, the next page asks which one to replace.
 	switch err := p.AppPasswords.ApproveLoginFlow(q.R.Context(), q.UserSession.LoginName, flow, f.Get("instead")); {
+	case err == nil && f.Get("deletes") == "":
+		_ = p.Devices.SetWaits(q.R.Context(), q.UserSession.Account, flow.AppPassword().ID, false) // if this fails, the device waits, and its page says so
+		fallthrough
 	case err == nil, errors.Is(err, account.ErrCodeUsed), isRefusedWith(err, circlestate.LimitReached):
 		q.Redirect(q.R.URL.Path)
 		return nil

@@ -56,6 +56,12 @@ func (p pathRequest) buildReplicationBody() (b replicationBody) {
 		return b
 	}
 	b.StatusKnown, b.IsReplicating, b.AllCopiesEvicting = true, !s.IsComplete(), s.AllEvicted
+	if s.UnreplicatedWrites > 0 { // the file may be one of them, which only the house that accepted it has
+		for _, house := range s.HousesWithCompleteCopy {
+			s.LaggingReplicas = append(slices.Clip(s.LaggingReplicas), status.LaggingReplica{HouseName: house})
+		}
+		s.HousesWithCompleteCopy = slices.DeleteFunc(slices.Clone(s.HousesWithCompleteCopy), func(house string) bool { return house != r.House })
+	}
 	b.Diagram = diagram.RenderSpace(r, s, p.Translator)
 	for _, h := range r.Houses {
 		if row, ok := p.newHouseCopyRow(s, h); ok {

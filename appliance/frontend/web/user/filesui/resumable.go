@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"redhen/appliance/feature/device"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/upload"
 	"redhen/provision/stall"
@@ -169,7 +170,7 @@ func (p pathRequest) beginFileUpload() error {
 	if ms, err := strconv.ParseInt(q.R.FormValue("modified"), 10, 64); err == nil && ms != 0 {
 		f.ModTimeMillis, a.modTime = ms, time.UnixMilli(ms)
 	}
-	uploadCtx := context.WithoutCancel(q.R.Context()) // the upload outlives this request
+	uploadCtx := context.WithoutCancel(device.WithEarlyAck(q.R)) // the upload outlives this request
 	id, at, err := q.uploadManager.Begin(uploadCtx, f, a)
 	if err == nil {
 		err = p.fs.CheckFreeSpace(q.R.Context(), size-at)

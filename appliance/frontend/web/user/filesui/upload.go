@@ -7,6 +7,7 @@ import (
 	"path"
 	"strings"
 
+	"redhen/appliance/feature/device"
 	"redhen/appliance/files/integrity"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/upload"
@@ -47,11 +48,11 @@ func (p pathRequest) handleFormUpload() error {
 		return errors.Join(page.ErrFormTooLarge, err)
 	}
 	var u uploadSummary
-	batch, folders := p.uploadManager.NewBatch(), p.fs.NewFolderCreator()
+	ctx, batch, folders := device.WithEarlyAck(p.R), p.uploadManager.NewBatch(), p.fs.NewFolderCreator()
 	part, err := mr.NextPart()
 	for ; err == nil; part, err = mr.NextPart() {
 		if part.FileName() != "" {
-			batch.Add(p.R.Context(), p.newFormFileUpload(&u, part.FileName(), folders), space.WithSizeHint(integrity.VerifyPart(part), body.remaining))
+			batch.Add(ctx, p.newFormFileUpload(&u, part.FileName(), folders), space.WithSizeHint(integrity.VerifyPart(part), body.remaining))
 		}
 	}
 	if batch.Wait(); !errors.Is(err, io.EOF) {

@@ -1,0 +1,108 @@
+//go:build long
+
+package appliancetest_test
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"strconv"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/frontend/page/pagetest"
+	"redhen/provision/p2p/p2ptest"
+)
+
+// connectPhoneOnPage connects robin's phone with the form of the connect page.
+func connectPhoneOnPage(t *testing.T, page *appliancetest.Browser, fields ...string) testPhone {
+	r := page.PostForm("/me/devices", append(fields, "way", "phone", "device", "Pixel", "here", "on")...)
+	return testPhone{t, page.TargetBox, r.Matches(`/live/devices/(\w+)`)[0], r.Matches(`password:([^&]+)&`)[0]}
+}
+
+func TestEarlyAck_PhotosFromHomeDoNotWaitForTheUplink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		env := appliancetest.New(t, appliancetest.Config{EnableWebUI: true, NetworkConfig: p2ptest.Config{OneWayLatency: 10 * time.Millisecond}})
+		var routers []*p2ptest.Router
+		start := func(name string) *appliancetest.Box {
+			r := env.Net.AddRouter(p2ptest.FullCone)
+			r.SetPortMapPolicy(p2ptest.PortMapAllow)
+			routers = append(routers, r)
+			return env.StartBox(name, name+" house", r.AddMachine())
+		}
+		oak, mill, hill := start("oak"), start("mill"), start("hill")
+		oak.CreateCircle("Henhouse", "ada")
+		time.Sleep(10 * time.Second) // lets the boxes request port mappings from their routers
+		mill.Join(oak, "bert")
+		hill.Join(oak, "carl")
+		oak.AddAccount("robin")
+		env.WaitForReplication(3, 5*time.Minute)
+		page := oak.LoggedInBrowser("robin")
+		phone, deleting, older := connectPhoneOnPage(t, page), connectPhoneOnPage(t, page, "deletes", "on"), connectPhone(t, oak, "From before")
+		seed := byte(0)
+		photo := func() []byte { seed++; return randomBytes(seed, 300_000) }
+		taken := func(days int) string { return strconv.FormatInt(time.Now().AddDate(0, 0, -days).Unix(), 10) }
+		phone.send(http.MethodPut, "fast.jpg", photo(), "X-OC-Mtime", taken(1)).WantHeader("Redhen-Kept", "2")
+		page.WaitForText("/devices", "@devices.free.text~You can delete photos")
+
+		routers[0].LimitBandwidth(1e6, 0, 20_000)
+		began := time.Now()
+		for i := range 25 {
+			name := fmt.Sprintf("Camera/%d.jpg", i)
+			phone.send(http.MethodHead, name, nil).WantStatus(http.StatusNotFound)
+			phone.send(http.MethodPut, name, photo(), "X-OC-Mtime", taken(2+i)).WantHeader("Redhen-Kept", "1")
+			phone.send("PROPFIND", name, nil, "Depth", "0").WantStatus(http.StatusMultiStatus)
+		}
+		phone.send("PROPPATCH", "Camera/24.jpg", []byte(`<propertyupdate xmlns="DAV:"><set><prop><metadata-files-live-photo xmlns="http://nextcloud.org/ns">7</metadata-files-live-photo></prop></set></propertyupdate>`)).WantStatus(http.StatusMultiStatus)
+		const parts, video = "../../uploads/robin/film", "/remote.php/dav/files/robin/film.mp4"
+		phone.send("MKCOL", parts, nil, "Destination", video).WantStatus(http.StatusCreated)
+		phone.send(http.MethodPut, parts+"/1", photo()).WantStatus(http.StatusCreated)
+		phone.send("MOVE", parts+"/.file", nil, "Destination", video).WantHeader("Redhen-Kept", "1")
+		page.Upload("/files/robin?do=upload", "files", "page.jpg", string(photo())).WantText("@kept|n=1")
+		if took := time.Since(began); took > 3*time.Second {
+			t.Errorf("the uploads took %v", took)
+		}
+
+		// The newest photo is in two houses, but older ones are not.
+		for _, b := range []*appliancetest.Browser{page, mill.LoggedInBrowser("robin")} {
+			time.Sleep(2 * time.Second)
+			b.Get("/devices").WantText("@devices.waiting.all").WantNo("@devices.free.text~You can delete photos")
+			b.Get("/connect").WantText("@connect.deletes.unsafe")
+		}
+		page.Get("/files/robin/Camera/24.jpg").WantText("@kept.waiting~Backing up", "@where.growing")
+
+		fromOutside := func(r *appliancetest.Browser) *appliancetest.Browser {
+			r.ClientAddr, r.SimulateTLS = netip.MustParseAddr("8.8.4.4"), true
+			return r
+		}
+		put := func(b *appliancetest.Browser, path, agent string) pagetest.Response {
+			return b.Do(http.MethodPut, path, bytes.NewReader(photo()), "Authorization", basicAuth("robin", phone.password), "User-Agent", agent)
+		}
+		for _, r := range []pagetest.Response{
+			deleting.send(http.MethodPut, "deleting.jpg", photo()),
+			older.send(http.MethodPut, "older.jpg", photo()),
+			phone.send(http.MethodPut, "letter.pdf", photo()),
+			phone.send(http.MethodPut, "insist.jpg", photo(), "Redhen-Insist", "2"),
+			phone.send(http.MethodPut, "proxied.jpg", photo(), "X-Forwarded-For", "8.8.4.4"),
+			put(oak.NewBrowser(), "/dav/robin/plain.jpg", "curl/8"),
+			put(oak.NewBrowser(), "/remote.php/dav/files/robin/desktop.jpg", "Mozilla/5.0 (Linux) mirall/3.7.3"),
+			put(fromOutside(oak.NewBrowser()), "/remote.php/dav/files/robin/outside.jpg", "Mozilla/5.0 (Android) Nextcloud-android/3.33.0"),
+		} {
+			r.WantStatus(http.StatusCreated).WantHeader("Redhen-Kept", "2")
+		}
+
+		page.Get("/devices").WantText("@devices.wait.on")
+		page.PostForm("/devices/" + older.id + "/wait").WantText("@devices.wait.saved")
+		older.send(http.MethodPut, "asked.jpg", photo()).WantHeader("Redhen-Kept", "1")
+		page.Get("/devices/"+phone.id).Submit("@devices.wait.save", "deletes", "on")
+		phone.send(http.MethodPut, "waits.jpg", photo()).WantHeader("Redhen-Kept", "2")
+
+		routers[0].LimitBandwidth(100e6, 0, 1<<20)
+		time.Sleep(20 * time.Second)
+		page.Get("/devices").WantText("@devices.free.text~You can delete photos").WantNo("@devices.waiting.all")
+		mill.MustHaveFile("robin", "/Camera/24.jpg", randomBytes(26, 300_000))
+	})
+}
