@@ -68,6 +68,24 @@ func lockDir(dir string) (*os.File, error) {
 	return nil, fmt.Errorf("lock %s: %w", dir, err)
 }
 
+// createObjectsDir creates the directory of objects if it is missing. Without a journal, an interrupted
+// mkdir can leave a directory that can be neither read nor removed. There, all prefixes are created in
+// advance, and get their final path only when they are durable.
+func (d *Dir) createObjectsDir() error {
+	objects := path.Join(d.dir, objectsDir)
+	if _, err := os.Stat(objects); err == nil || d.fileSystem.clusterSize == 0 {
+		return cmp.Or(d.fs.MkdirAll(objects), d.fs.SyncDir(d.dir))
+	}
+	staging, err := os.MkdirTemp(d.dir, objectsDir+"-")
+	for prefix := 0; prefix < 256 && err == nil; prefix++ {
+		err = d.fs.MkdirAll(path.Join(staging, fmt.Sprintf("%02x", prefix)))
+	}
+	if err = cmp.Or(err, disk.SyncFileSystem(d.dir)); err != nil {
+		return errors.Join(err, os.RemoveAll(staging))
+	}
+	return cmp.Or(os.Rename(staging, objects), d.fs.SyncDir(d.dir))
+}
+
 // writeObject creates the file of an object, without syncing it.
 func (d *Dir) writeObject(name format.Name, data []byte) error {
 	const flags = os.O_RDWR | os.O_CREATE | os.O_EXCL
@@ -95,9 +113,11 @@ func writeWithChecksum(f vfs.File, file string, data []byte) error {
 	return err
 }
 
+const temporarySuffix = ".new"
+
 // replaceFile replaces a file atomically and durably.
 func (d *Dir) replaceFile(file string, write func(vfs.File) error) error {
-	temporary := file + ".new"
+	temporary := file + temporarySuffix
 	f, err := d.fs.OpenFile(temporary, os.O_RDWR|os.O_CREATE|os.O_TRUNC)
 	if err != nil {
 		return err

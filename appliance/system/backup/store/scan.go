@@ -26,6 +26,11 @@ func (d *Dir) load(ctx context.Context) error {
 	// marked as free. Later writes would then overwrite it.
 	discardsUnknown := d.index != nil && d.wasInterrupted && d.fileSystem.clusterSize > 0
 	d.index = cmp.Or(d.index, &index{})
+	d.mu.Lock() // updateStatus uses its temporary file under mu
+	for _, file := range []string{path.Join(d.dir, indexFile), path.Join(d.dir, statusFile), d.headerPath(d.index.Described)} {
+		_ = d.remove(file + temporarySuffix) // for the same reason, this must precede any write
+	}
+	d.mu.Unlock()
 	if err := d.scan(ctx, discardsUnknown); err != nil {
 		return err
 	}

@@ -121,14 +121,18 @@ func Open(cfg Config) (*Dir, error) {
 	if _, err := d.headerNumbers(); cfg.MustExist && errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("open %s: %w", d.dir, format.ErrNoBackup)
 	}
-	err := cmp.Or(d.fs.MkdirAll(path.Join(d.dir, objectsDir)), d.fs.MkdirAll(path.Join(d.dir, snapshotsDir)))
+	err := d.fs.MkdirAll(path.Join(d.dir, snapshotsDir))
 	if err == nil && cfg.FS == nil {
 		d.fs = osFS{}
 		if d.fileSystem, err = inspect(d.dir); err == nil {
 			d.lock, err = lockDir(d.dir)
 		}
 	}
+	if err == nil {
+		err = d.createObjectsDir()
+	}
 	if err != nil {
+		d.lock.Close() // it may be nil
 		return nil, markFull(err)
 	}
 	if b, err := d.readFile(path.Join(d.dir, statusFile), 4096); err != nil || json.Unmarshal(b, &d.status) != nil {

@@ -73,8 +73,7 @@ func TestKernel_DisksSurviveBeingPulledOut(t *testing.T) {
 	monitor := testkit.Value(net.Dial("unix", dir+"/monitor"))
 	defer monitor.Close()
 	go io.Copy(io.Discard, monitor)
-	const rounds = 6
-	for _, mkfs := range []string{"mkfs.exfat -c 32K", "mkfs.vfat -F 32", "mkfs.ext4"} {
+	for mkfs, rounds := range map[string]int{"mkfs.exfat -c 32K": 4, "mkfs.vfat -F 32": 8, "mkfs.ext4": 2} {
 		image, args := dir+"/"+mkfs[5:9], strings.Fields(mkfs)
 		testkit.Must(t, errors.Join(os.WriteFile(image, nil, 0o600), os.Truncate(image, 2<<30),
 			exec.Command(testtier.RequireTool(t, args[0]), append(args[1:], image)...).Run()))
