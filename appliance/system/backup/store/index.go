@@ -67,6 +67,8 @@ type history struct {
 	// Pruned holds the sizes of the unused objects that were pruned since the last confirmation. Each
 	// is added at its first day, and subtracted on the day after its last.
 	Pruned map[uint16]int64
+	// PeakBytes is the size of the largest snapshot since the last confirmation.
+	PeakBytes int64
 }
 
 // snapshot is the bookkeeping for one header.

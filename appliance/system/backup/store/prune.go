@@ -98,7 +98,8 @@ func (d *Dir) removeAll(ctx context.Context, isExpiredSnapshot func(snapshot) bo
 // hasLostTooMuch reports whether the newest snapshot lacks so much that pruning must wait for a
 // keeper. It looks at the objects of each past day separately, so a sender gains nothing by first
 // adding junk. Too much is over a fifth of those that are still stored, or, against slow removal,
-// over half of those of a day in the last year. Less than 1 % of the newest snapshot never is.
+// over half of those of a day in the last year. Less than 1 % of the newest snapshot never is, and
+// neither is a small loss unless the snapshot has also shrunk by half. It updates PeakBytes.
 func (x *index) hasLostTooMuch() bool {
 	today := int(dayOf(x.Clock))
 	changes := make([]struct{ stored, lost int64 }, today+2) // from the day before
@@ -113,9 +114,10 @@ func (x *index) hasLostTooMuch() bool {
 			first.lost, after.lost = first.lost+o.size(), after.lost-o.size()
 		}
 	}
+	x.PeakBytes = max(x.PeakBytes, liveBytes)
 	var stored, lost, pruned int64
 	exceeds := func(lost, of, share int64) bool {
-		return lost*share > of && lost*100 > liveBytes && (lost > smallLossBytes || liveBytes*2 < of)
+		return lost*share > of && lost*100 > liveBytes && (lost > smallLossBytes || liveBytes*2 < x.PeakBytes)
 	}
 	for n, change := range changes[:today+1] {
 		stored, lost, pruned = stored+change.stored, lost+change.lost, pruned+x.Pruned[uint16(n)]
@@ -133,7 +135,7 @@ func (x *index) release() {
 			o.state = released
 		}
 	}
-	x.Pruned, x.fileSize = nil, 0
+	x.Pruned, x.PeakBytes, x.fileSize = nil, 0, 0
 }
 
 // ConfirmPruning ends a suspension, and accepts the loss of what the newest snapshot lacks. Earlier

@@ -117,8 +117,8 @@ func TestPrune_HoldsAgainstAHostileSender(t *testing.T) {
 
 func TestPrune_DoesNotHoldForTheChangingRecordsOfASmallCircle(t *testing.T) {
 	f := newFixture(t, Config{})
-	for n := range 4 {
-		f.backUpEvery(day, 1, span{n * 3, n*3 + 3})
+	for n := range 8 {
+		f.backUpEvery(6*time.Hour, 1, span{n * 3, n*3 + 3})
 	}
 	want(t, "held", f.Usage().NeedsConfirmation(), false)
 }

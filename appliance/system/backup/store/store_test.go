@@ -240,9 +240,8 @@ func FuzzIndex(f *testing.F) {
 	})
 }
 
-// BenchmarkLargeStore reports the memory that an open store with 1.2 million objects needs.
-func BenchmarkLargeStore(b *testing.B) {
-	const count = 1_200_000
+// BenchmarkLargeIndex reports the memory for 1.2 million objects. An open store holds only its index.
+func BenchmarkLargeIndex(b *testing.B) {
 	heap := func() float64 {
 		var m runtime.MemStats
 		runtime.GC()
@@ -250,13 +249,15 @@ func BenchmarkLargeStore(b *testing.B) {
 		return float64(m.HeapInuse) / (1 << 20)
 	}
 	for b.Loop() {
-		before := heap()
-		f := newFixture(b, Config{Dir: b.TempDir()})
-		f.size = 10
-		f.backUp(span{0, count})
+		before, x := heap(), &index{}
+		for n := range 1_200_000 {
+			x.add(newObject(nameOf(n), 1000))
+		}
 		b.ReportMetric(heap()-before, "MiB-after-upload")
-		f.reopen()
-		f.backUpEvery(day, 1, span{1, count})
-		b.ReportMetric(heap()-before, "MiB-after-reopening")
+		file := testkit.Value(os.Create(filepath.Join(b.TempDir(), indexFile)))
+		x = readIndex(file, testkit.Value(x.writeTo(file)))
+		b.ReportMetric(heap()-before, "MiB-after-loading")
+		want(b, "the last object is known", x.has(nameOf(1_199_999)), true)
+		file.Close()
 	}
 }
