@@ -94,7 +94,7 @@ func (a *accessPolicy) isPairingWindowOpen() bool {
 // as a relay.
 func (a *accessPolicy) isAnyPairingWindowOpen() bool {
 	if a.isBackupHost {
-		return false // a partner's address record must not let strangers in
+		return false // a partner's address record must not admit unknown peers
 	}
 	a.mu.Lock()
 	now := time.Now()

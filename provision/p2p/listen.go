@@ -227,7 +227,7 @@ func (f *identifyAddrFilter) filter(addrs []ma.Multiaddr) []ma.Multiaddr {
 // newResourceManager creates a libp2p resource manager that limits what peers can consume on a
 // board with 512 MB of RAM. The memory limits count full flow-control windows, which QUIC and yamux
 // reserve up front. A stream over TCP immediately counts as 256 KiB, so the limit of 128 MiB per
-// peer allows about 500 such streams. Backup partners are strangers, and get much less.
+// peer allows about 500 such streams. Backup partners are not trusted, and get much less.
 func newResourceManager(isBackupHost bool, opts ...rcmgr.Option) (network.ResourceManager, error) {
 	const maxSystemStreams = 8192
 	cfg := rcmgr.PartialLimitConfig{

@@ -20,9 +20,9 @@ import (
 // errMismatch means that a disk has returned other data than was written to it.
 var errMismatch = errors.New("the copy differs from the original")
 
-// chunkPath matches the path of a chunk in a state directory. A chunk is never modified in place, so
-// it can be copied while the box runs.
-var chunkPath = regexp.MustCompile(`(^|/)` + statedir.ChunksDir + `/[0-9a-f]{2}/[0-9a-f]+$`)
+// chunkPath matches the path of a chunk, or of an object in a partner's backup. Neither changes once it
+// has its size, so it can be copied while the box runs.
+var chunkPath = regexp.MustCompile(`(^|/)(` + statedir.ChunksDir + `|` + statedir.PartnerBackupsDir + `/[^/]+/objects)/[0-9a-f]{2}/[0-9a-f]+$`)
 
 // copier makes one directory tree a verified copy of another. It resumes an interrupted copy.
 //

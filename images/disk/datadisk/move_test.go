@@ -255,7 +255,7 @@ func TestComplete_CopiesOnlyTheRest(t *testing.T) {
 	for i := range maxRememberedFiles + 1 {
 		writeStateFiles(t, r.Source, marchDate, fmt.Sprintf("chunks/cd/cd%04x", i))
 	}
-	writeStateFiles(t, r.Source, marchDate, "wipe/0", "encrypted.new/box.key")
+	writeStateFiles(t, r.Source, marchDate, "partner-backups/from-1/objects/ab/abcd", "wipe/0", "encrypted.new/box.key")
 	c, err := r.move.newCopier(stateDirIn(r.Source), r.Target, nil)
 	must(t, err)
 	c.isLive, c.meter, c.proceed = true, new(Meter), func() error { return os.RemoveAll(filepath.Join(c.from, "chunks/cd/cd0007")) }
