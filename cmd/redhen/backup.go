@@ -23,6 +23,7 @@ func (a *app) backupCommand() *cobra.Command {
 		a.backupRunCommand(),
 		a.backupListCommand(),
 		a.backupFetchCommand(),
+		a.backupExtractCommand(),
 		a.backupRestoreCommand(),
 		a.backupCodeCommand(),
 		a.backupPruneCommand(),

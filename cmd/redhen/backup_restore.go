@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -41,11 +39,7 @@ func (a *app) backupRestoreCommand() *cobra.Command {
 			if err := requireFlags(cmd, "from"); err != nil {
 				return err
 			}
-			err := a.restoreBackup(cmd.Context(), f)
-			if e, ok := errors.AsType[*i18n.Error](err); ok {
-				return &api.Error{Code: e.Code(), Message: e.TranslateForCommand(i18n.English())}
-			}
-			return err
+			return asCommandError(a.restoreBackup(cmd.Context(), f))
 		},
 	}
 	cmd.Flags().StringVar(&f.from, "from", "", "the `DIR` that has the backup")
@@ -162,30 +156,4 @@ func (a *app) printRestoreResult(s format.Snapshot, losses rebuild.Losses, isRun
 		return fmt.Errorf("the backup is damaged or incomplete for %s, counting old versions and deleted files; everything else was restored", i18n.English().FormatCount(losses.Count, "file"))
 	}
 	return err
-}
-
-func (a *app) readBackupCode() (format.Code, error) {
-	typed, err := a.readSecret(a.stdin, "Backup code")
-	if err != nil {
-		return "", &usageError{errors.New("no backup code given: pass it as the first line on standard input")}
-	}
-	return format.ParseCode(typed)
-}
-
-// chooseSnapshot returns the newest snapshot that matches which: nothing, its number, or the start of
-// its local date and time.
-func (a *app) chooseSnapshot(list []format.Snapshot, which string) (format.Snapshot, error) {
-	var known []string
-	which = strings.TrimSpace(which)
-	for _, s := range slices.Backward(list) {
-		number, date := fmt.Sprint(s.Sequence), s.Time.Local().Format(time.DateTime)
-		if which == "" && s.NewerUnreadable > 0 {
-			fmt.Fprintln(a.stderr, i18n.English().Translate("rebuild.newer", "n", s.NewerUnreadable))
-		}
-		if which == "" || which == number || len(which) >= len(time.DateOnly) && strings.HasPrefix(date, which) {
-			return s, nil
-		}
-		known = append(known, number+"  "+date)
-	}
-	return format.Snapshot{}, fmt.Errorf("there is no backup %q; choose a number or date from these:\n%s", which, strings.Join(known, "\n"))
 }

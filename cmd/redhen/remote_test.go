@@ -62,7 +62,7 @@ var atMachineCommandLines = map[string]string{
 // localCommandLines has a line for each command that acts on this machine.
 var localCommandLines = []string{
 	"run", "install", "uninstall", "flash card", "settings file", "demo", "fire", "licenses", "lock wipe", "backup restore", "service run s true",
-	"relay", "relay invite", "relay list", "relay remove x", "relay check LINK",
+	"backup extract", "relay", "relay invite", "relay list", "relay remove x", "relay check LINK",
 }
 
 func findCommand(t *testing.T, root *cobra.Command, line string) *cobra.Command {

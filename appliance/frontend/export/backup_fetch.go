@@ -141,11 +141,12 @@ func (f *Fetcher) fetch(ctx context.Context, r FetchRequest) error {
 		return err
 	}
 	f.update(r.User, func(s *FetchState) { s.BackupTime = snapshot.Time })
-	source, _, closeSource, err := f.backups.OpenSource(ctx, target)
+	source, keys, closeSource, err := f.backups.OpenSource(ctx, target)
 	if err != nil {
 		return err
 	}
 	defer closeSource()
+	snapshot.Keys = slices.Concat(snapshot.Keys, keys) // a replaced object may have a later key
 	b, err := OpenBackup(ctx, source, snapshot, f.tempPath)
 	if err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"path/filepath"
+	"strings"
 
 	"redhen/appliance/feature/bucket"
 	"redhen/appliance/feature/organizer"
@@ -29,7 +30,7 @@ func fixedFolder(parts []part) folder {
 func (b *Backup) userFolder(tr *i18n.Translator, user circlestate.Account) folder {
 	var own, albums, sharedFolders, sites, buckets, services []part
 	for _, sp := range b.Spaces {
-		title, files := cmp.Or(sp.Title, sp.Name), Space{FS: b.Files(sp), isSite: sp.Site != nil}
+		title, files := strings.ReplaceAll(cmp.Or(sp.Title, sp.Name), "/", "-"), Space{FS: b.Files(sp), isSite: sp.Site != nil}
 		switch {
 		case sp.OwnerID != user.ID || sp.DeletedAt != 0:
 		case sp.ID == user.PersonalSpace:

@@ -154,7 +154,7 @@ func (s Space) annotations(i space.Info) photometa.Annotations {
 		IsFavourite:   slices.Contains([]string{"1", "true"}, strings.TrimSpace(star)), AlbumTitles: timeline.ImportedAlbums(i),
 		Visibility: photometa.ParseVisibility(i.Props[photometa.VisibilityProp]), QuarterTurns: photometa.ParseRotation(i.Props[photometa.RotationProp], i.Size).QuarterTurns(),
 	}
-	a.IsAlbumCopy, a.People = s.Album != nil, photometa.Keywords(i.Props[photometa.PeopleProp]).Of(photometa.Person)
+	a.IsAlbumCopy, a.People = s.Album != nil || s.AlbumTitle != "", photometa.Keywords(i.Props[photometa.PeopleProp]).Of(photometa.Person)
 	a.TakenAt, _ = photometa.ParseTakenAt(i.Props[photometa.TakenAtProp])
 	if s.AlbumTitle != "" && photometa.IsPhotoOrVideo(i.Name) && !slices.Contains(a.AlbumTitles, s.AlbumTitle) {
 		a.AlbumTitles = append(a.AlbumTitles, s.AlbumTitle)

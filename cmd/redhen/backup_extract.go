@@ -1,0 +1,179 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/spf13/cobra"
+
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/ops"
+	"redhen/appliance/frontend/export"
+	"redhen/appliance/i18n"
+	"redhen/appliance/i18n/usererror"
+	"redhen/appliance/i18n/userinput"
+	"redhen/appliance/system/backup/format"
+	"redhen/appliance/system/backup/partner"
+	"redhen/appliance/system/backup/rebuild"
+	"redhen/provision/p2p"
+	"redhen/provision/pair/ticket"
+)
+
+func (a *app) backupExtractCommand() *cobra.Command {
+	var from, to, date string
+	var noLAN bool
+	cmd := &cobra.Command{
+		Use: "extract", Short: "Write the files of a backup to a plain folder, on any computer", Args: cobra.NoArgs,
+		Annotations: stdinHelpAnnotation("the backup code"),
+		Long: "Write the files of a backup to a plain folder. This needs no box, and changes nothing in the backup.\n" +
+			"Each person gets a folder with what they own. It exits with 1 if some files could not be read.",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := requireFlags(cmd, "from", "to"); err != nil {
+				return err
+			}
+			return asCommandError(a.extractBackup(cmd.Context(), from, to, date, noLAN))
+		},
+	}
+	cmd.Flags().StringVar(&from, "from", "", "the `DIR` that has the backup, or the link with which a backup partner helps you restore")
+	cmd.Flags().BoolVar(&noLAN, "no-lan", false, "find the partner without mDNS, port mapping or the public directories")
+	cmd.Flags().StringVar(&to, "to", "", "a new or empty `DIR` for the files")
+	cmd.Flags().StringVar(&date, "date", "", "read the backup with this number, or the last one of this day (default: the newest)")
+	return cmd
+}
+
+// asCommandError gives a translatable error the form that an error from the box has.
+func asCommandError(err error) error {
+	if e := usererror.From(err); e != nil {
+		return &api.Error{Code: e.Code(), Message: e.TranslateForCommand(i18n.English())}
+	}
+	return err
+}
+
+// readBackupCode reads the backup code from standard input.
+func (a *app) readBackupCode() (format.Code, error) {
+	typed, err := a.readSecret(a.stdin, "Backup code")
+	if err != nil {
+		return "", &usageError{errors.New("no backup code given: pass it as one line on standard input")}
+	}
+	return format.ParseCode(typed)
+}
+
+// chooseSnapshot returns the snapshot with the number in date, or else the last one up to that day.
+// Without a date it returns the newest, and warns if there are newer ones that it cannot read.
+func (a *app) chooseSnapshot(list []format.Snapshot, date string) (format.Snapshot, error) {
+	if newest := list[len(list)-1]; date == "" {
+		if newest.NewerUnreadable > 0 {
+			fmt.Fprintf(a.stderr, "Warning: this code does not open the newest %s. They are damaged, or need a newer backup code.\n", pluralize(newest.NewerUnreadable, "backup"))
+		}
+		return newest, nil
+	}
+	number, numberErr := strconv.ParseUint(userinput.Normalize(date), 10, 64)
+	end, err := endOfDay(date)
+	if numberErr != nil && err != nil {
+		return format.Snapshot{}, err
+	}
+	var choices []string
+	for _, s := range slices.Backward(list) {
+		if numberErr == nil && s.Sequence == number || err == nil && s.Time.Before(end) {
+			return s, nil
+		}
+		choices = append(choices, fmt.Sprintf("%4d  %s", s.Sequence, s.Time.Local().Format("2006-01-02 15:04")))
+	}
+	return format.Snapshot{}, fmt.Errorf("there is no backup for --date %s. These exist:\n%s", date, strings.Join(choices, "\n"))
+}
+
+// openBackup reads the backup code, and opens the backup in a directory or at the partner whose link
+// is given.
+func (a *app) openBackup(ctx context.Context, from string, noLAN bool) (*rebuild.Backup, error) {
+	code, err := a.readBackupCode()
+	if err != nil {
+		return nil, err
+	} else if _, err := ticket.ParseAny(from); err != nil && !strings.Contains(from, "://") {
+		return rebuild.OpenDir(ctx, from, code)
+	}
+	var showWords sync.Once
+	fmt.Fprintln(a.stderr, "Connecting to the partner …")
+	conn, err := partner.DialForExtract(ctx, p2p.Config{EnableMDNS: !noLAN, EnablePortMapping: !noLAN, EnableDHTFallback: !noLAN}, from, func(p partner.Pairing) {
+		if len(p.Words) > 0 {
+			showWords.Do(func() {
+				fmt.Fprintln(a.stderr, "Your partner must see and confirm these words:", strings.Trim(fmt.Sprint(p.Words), "[]"))
+			})
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	list, err := format.List(ctx, conn, code)
+	if err != nil {
+		return nil, errors.Join(err, conn.Close())
+	}
+	return &rebuild.Backup{Source: conn, Snapshots: list, Close: conn.Close}, nil
+}
+
+func (a *app) extractBackup(ctx context.Context, from, to, date string, noLAN bool) error {
+	found, err := a.openBackup(ctx, from, noLAN)
+	if err != nil {
+		return err
+	}
+	defer found.Close()
+	s, err := a.chooseSnapshot(found.Snapshots, date)
+	if err != nil {
+		return err
+	}
+	s.Keys = found.Newest().Keys // an object that was replaced after damage may have a later key
+	e, err := newSpaceExporter(nil, "", to)
+	if err != nil {
+		return err
+	}
+	defer e.root.Close()
+	b, err := export.OpenBackup(ctx, found.Source, s, filepath.Join(to, "state-"+e.tempFileName))
+	if err != nil {
+		return fmt.Errorf("open the backup: %w", err)
+	}
+	defer b.Close()
+	e.tree = localTree{b.Tree(i18n.English())}
+	people, err := e.tree.List(ctx, "/")
+	if err == nil {
+		err = e.exportTopLevel(ctx, people)
+	}
+	if err != nil {
+		return err
+	}
+	text := fmt.Sprintf("This is the backup of circle %s from %s.\n", s.CircleName, s.Time.Local().Format("2006-01-02 15:04")) +
+		e.summary(to, "the backup is unchanged. Another backup may have the rest: see --date.")
+	if len(e.missingReportLines) > 0 {
+		return &api.Error{Code: "export", Message: text}
+	}
+	return a.printSuccess("%s", text)
+}
+
+// localTree reads a tree in this process.
+type localTree struct{ tree export.Tree }
+
+// List implements [treeReader].
+func (t localTree) List(ctx context.Context, path string) (list []api.FileEntry, _ error) {
+	for after := ""; ; after = list[len(list)-1].Path {
+		page, err := ops.ListFiles(ctx, t.tree, api.FileQuery{Path: path, After: after})
+		if list = append(list, page...); err != nil || len(page) == 0 || !page[len(page)-1].HasMore {
+			return list, err
+		}
+	}
+}
+
+// Download implements [treeReader].
+func (t localTree) Download(ctx context.Context, path string, sidecar bool, w io.Writer) error {
+	r, _, err := t.tree.Open(ctx, path, sidecar)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	_, err = io.Copy(w, r)
+	return err
+}

@@ -1,0 +1,131 @@
+//go:build !race || long
+
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/importer/importertest"
+	"redhen/appliance/feature/organizer"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/media/photometa"
+	"redhen/appliance/system/backup/format"
+	"redhen/provision/testtier"
+	"redhen/provision/testtier/testkit"
+	"redhen/raftnode/storage/chunk"
+)
+
+// readFilesBelow returns the hash of each file by its path.
+func readFilesBelow(t *testing.T, dir string) map[string]string {
+	t.Helper()
+	files := map[string]string{}
+	testkit.Must(t, fs.WalkDir(os.DirFS(dir), ".", func(path string, d fs.DirEntry, err error) error {
+		if err == nil && !d.IsDir() {
+			var data []byte
+			data, err = os.ReadFile(filepath.Join(dir, path))
+			files[path] = chunk.Sum(data).String()
+		}
+		return err
+	}))
+	return files
+}
+
+func TestBackupExtract_EqualsTheExportAndSurvivesDamage(t *testing.T) {
+	testtier.LongOnly(t)
+	ctx, state, out, disk := t.Context(), t.TempDir(), t.TempDir(), t.TempDir()
+	box, _, objects := runBoxWithBucket(t, state)
+	redhen := func(stdin string, args ...string) (string, error) {
+		var output bytes.Buffer
+		err := run(ctx, append([]string{"--state", state}, args...), strings.NewReader(stdin), &output, &output)
+		return output.String(), err
+	}
+	mustRun := func(stdin string, args ...string) string {
+		t.Helper()
+		said, err := redhen(stdin, args...)
+		testkit.Must(t, err)
+		return said
+	}
+	anna, err := box.Circle().Account("anna")
+	testkit.Must(t, err)
+	put := func(spaceName, path string, data []byte) *space.FS {
+		files, err := box.Space(ctx, anna.ID, spaceName)
+		testkit.Must(t, err)
+		_, err = files.Put(ctx, path, bytes.NewReader(data), space.PutOptions{Props: map[string][]byte{photometa.CaptionProp: []byte("Eggs")}})
+		testkit.Must(t, err)
+		return files
+	}
+	summer, err := box.Albums().CreateAlbum(ctx, anna.ID, album.CreateOptions{Title: "Été/2024"})
+	testkit.Must(t, err)
+	video := make([]byte, 2*chunk.MaxSize+5)
+	rand.NewChaCha8([32]byte{}).Read(video)
+	put(summer.SpaceName, "/a.jpg", importertest.FakeJPEG(1, 100, time.Time{}))
+	put("anna", "/empty", nil)
+	files := put("anna", "/video.mp4", video)
+	_, err = box.Organizer().AddCollection(ctx, files, organizer.KindCalendar, "Choir", "#112233", "")
+	testkit.Must(t, errors.Join(err, putKeysAsObjects(ctx, objects, []string{"a//b:c", "../../up"})))
+
+	var added api.BackupCode
+	testkit.Must(t, json.Unmarshal([]byte(mustRun("a good enough password\n", "backup", "add", "--dir", disk+"/redhen", "--keeper", "anna", "--json")), &added))
+	mustRun("", "backup", "run")
+	mustRun("", "export", "anna", out+"/export", "--all")
+	want := readFilesBelow(t, out+"/export")
+	delete(want, "About this export.txt")
+	put("anna", "/later", []byte("later"))
+	mustRun("", "backup", "run")
+
+	stored := readFilesBelow(t, disk+"/redhen/objects")
+	mustRun("\ufeff"+strings.ToUpper(added.Code)+" \r\n", "backup", "extract", "--from", disk, "--to", out+"/first", "--date", "1")
+	if diff := cmp.Diff(want, readFilesBelow(t, out+"/first/anna")); diff != "" || len(want) < 8 || len(readFilesBelow(t, out+"/first")) != len(want) {
+		t.Errorf("the export has %d files; -export +extracted:\n%s", len(want), diff)
+	}
+	if !maps.Equal(stored, readFilesBelow(t, disk+"/redhen/objects")) {
+		t.Error("extracting changed the backup")
+	}
+	if said := mustRun("", "backup", "fetch", "Anna", "VIDEO.mp4"); !strings.Contains(said, "Copied 1 file") {
+		t.Errorf("fetch said %q", said)
+	}
+
+	for _, c := range []struct {
+		stdin, want string
+		args        []string
+	}{
+		{format.NewKeys().Code().String(), format.ErrWrongCode.Error(), nil},
+		{added.Code[1:], format.ErrMistypedCode.Error(), nil},
+		{"", "no backup code given", nil},
+		{added.Code, "These exist:\n   2", []string{"--date", "1.1.2020"}},
+		{added.Code, "is not a day", []string{"--date", "soon"}},
+		{added.Code, format.ErrNoBackup.Error(), []string{"--from", out + "/export"}},
+	} {
+		_, err := redhen(c.stdin, append([]string{"backup", "extract", "--from", disk, "--to", out + "/refused"}, c.args...)...)
+		if _, statErr := os.Stat(out + "/refused"); err == nil || !strings.Contains(err.Error(), c.want) || statErr == nil {
+			t.Errorf("want %q and no folder, got %v", c.want, err)
+		}
+	}
+
+	for path := range stored {
+		if info, _ := os.Stat(filepath.Join(disk, "redhen/objects", path)); info.Size() > chunk.MaxSize {
+			testkit.Must(t, os.Truncate(filepath.Join(disk, "redhen/objects", path), 5000))
+			break
+		}
+	}
+	_, err = redhen(added.Code, "backup", "extract", "--from", disk, "--to", out+"/damaged")
+	got := readFilesBelow(t, out+"/damaged/anna")
+	if exitCode(err) != 1 || !strings.Contains(err.Error(), "/anna/Files/video.mp4: ") || !strings.Contains(err.Error(), format.ErrDamaged.Error()) ||
+		got["Files/video.mp4"] != "" || got["Files/later"] == "" || got["Files/empty"] == "" {
+		t.Errorf("with a damaged object: %v\n%v", err, got)
+	}
+}
