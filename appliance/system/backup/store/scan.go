@@ -54,7 +54,7 @@ func (d *Dir) scan(ctx context.Context, discardsUnknown bool) error {
 		d.index = nil
 		return err
 	}
-	if x := d.index; isOutdated { // any snapshot may need any object, so everything starts its 30 days anew
+	if x := d.index; isOutdated { // any snapshot may need any object, so the 30 days start again for all
 		for o := range x.all() {
 			o.state, o.firstDay, o.lastDay = live, dayOf(x.Clock), dayOf(x.Clock)
 		}
