@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"errors"
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -92,7 +93,8 @@ func (s *Service) Add(ctx context.Context, t Target) (_ Target, err error) {
 	return t, s.cfg.Vault.Put(ctx, targetsVaultDir+"/"+t.ID, raw)
 }
 
-// Update changes a target for all boxes. change may be called several times.
+// Update changes a target for all boxes. change may be called several times. The error wraps
+// fs.ErrNotExist if there is no such target.
 func (s *Service) Update(ctx context.Context, id string, change func(*Target)) error {
 	return s.cfg.Vault.Update(ctx, targetsVaultDir+"/"+id, func(old []byte) ([]byte, error) {
 		var t Target
@@ -150,7 +152,7 @@ func (s *Service) Find(nameOrID string) (Target, error) {
 }
 
 func errUnknownTarget(name string) error {
-	return &i18n.Error{Key: "backup.error.unknown", Args: []any{"name", name}, StableCode: "no-backup-target", Status: 404}
+	return &i18n.Error{Key: "backup.error.unknown", Args: []any{"name", name}, StableCode: "no-backup-target", Status: 404, Cause: fs.ErrNotExist}
 }
 
 // Report returns the status of each target, described in the language of tr.
