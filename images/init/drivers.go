@@ -28,7 +28,7 @@ func (s *bootState) loadBootDrivers() *kmod.Loader {
 		return nil
 	}
 	errs := []error{kmod.RegisterModprobe(initPath)}
-	for _, name := range []string{"ext4", "vfat", "exfat", "nls_cp437", "nls_ascii", "nls_utf8", "evdev"} {
+	for _, name := range []string{"ext4", "vfat", "exfat", "hfsplus", "nls_cp437", "nls_ascii", "nls_utf8", "evdev"} {
 		if err := modules.Load(name); !errors.Is(err, fs.ErrNotExist) { // a later kernel may have it built in
 			errs = append(errs, err)
 		}
