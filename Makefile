@@ -235,6 +235,7 @@ night-vm: ## Install the Debian package; boot, update and damage the images in v
 	GO=$(GO) .ci/try-install
 	$(NIGHT) -parallel 2 -skip '^TestEncryption_' ./images/vmtest
 	$(NIGHT) ./images/vmtest/containerlab
+	CGO_ENABLED=0 $(NIGHT) -run '^TestKernel_' ./appliance/system/backup/usb
 
 night-homes: ## Give a Raspberry Pi to a second home behind NAT, burn the first home, and find all photos
 	$(NIGHT) -v ./cmd/redhen/e2e/pihomes

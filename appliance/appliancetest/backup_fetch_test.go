@@ -93,7 +93,7 @@ func TestBackupFetch_CopiesOnlyTheUsersOwnFolder(t *testing.T) {
 			b.PostForm("/backups/fetch", "folder", folder, "day", day.Local().Format("2.1.2006"))
 			var f api.BackupFetch
 			testkit.WaitUntil(t, "the fetch ends", time.Minute, time.Second, func() bool {
-				f = atSocket(t, mill, api.GetBackupFetch, api.BackupFetchRequest{As: "sam"})
+				f = atSocket(t, mill, api.GetBackupFetch, api.UserRequest{As: "sam"})
 				return !f.IsRunning
 			})
 			b.Get("/backups/fetch").WantStatus(200).WantText(want)

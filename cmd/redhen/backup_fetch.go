@@ -29,7 +29,7 @@ func (a *app) backupFetchCommand() *cobra.Command {
 			f, err := api.BackupFetch{IsRunning: true}, api.StartBackupFetch.Run(cmd.Context(), a.apiClient(), r)
 			for err == nil && f.IsRunning {
 				if err = sleep.For(cmd.Context(), 200*time.Millisecond); err == nil {
-					f, err = api.GetBackupFetch.Call(cmd.Context(), a.apiClient(), api.BackupFetchRequest{As: r.As})
+					f, err = api.GetBackupFetch.Call(cmd.Context(), a.apiClient(), api.UserRequest{As: r.As})
 				}
 			}
 			if err != nil {

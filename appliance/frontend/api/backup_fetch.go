@@ -7,7 +7,7 @@ var (
 	// owner's files.
 	StartBackupFetch = Op[BackupFetchRequest, None]{Route: "POST /v1/backups/fetch", Access: User, NeedsCircle: true}
 	// GetBackupFetch returns the progress or the result of a user's last fetch at this box.
-	GetBackupFetch = Op[BackupFetchRequest, BackupFetch]{Route: "GET /v1/backups/fetch", Access: User, NeedsCircle: true}
+	GetBackupFetch = Op[UserRequest, BackupFetch]{Route: "GET /v1/backups/fetch", Access: User, NeedsCircle: true}
 )
 
 // BackupFetchRequest names a folder or file of a user at an earlier time.

@@ -37,7 +37,7 @@ func (s BackupFetches) start(_ context.Context, by api.Caller, in api.BackupFetc
 	return err
 }
 
-func (s BackupFetches) get(_ context.Context, by api.Caller, in api.BackupFetchRequest) (api.BackupFetch, error) {
+func (s BackupFetches) get(_ context.Context, by api.Caller, in api.UserRequest) (api.BackupFetch, error) {
 	user, err := s.Circle.Account(in.As)
 	f := s.Fetcher.State(user.ID)
 	out := api.BackupFetch{IsRunning: f.IsRunning, BackupTime: f.BackupTime, Folder: f.Folder, Files: f.Files, MissingCount: f.MissingCount, Missing: f.Missing}

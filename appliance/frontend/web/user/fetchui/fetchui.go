@@ -44,7 +44,7 @@ type fetchView struct {
 }
 
 func (p Pages) view(q *page.Request) (fetchView, error) {
-	f, err := page.Do(q, api.GetBackupFetch, api.BackupFetchRequest{})
+	f, err := page.Do(q, api.GetBackupFetch, api.UserRequest{})
 	folder := url.URL{Path: "/files/" + q.UserSession.LoginName + f.Folder}
 	return fetchView{f, q.Translator.FormatDate(f.BackupTime.In(p.LocalTime().Location())), folder.EscapedPath()}, err
 }
