@@ -26,6 +26,11 @@ func reportAt(t *testing.T, ctx context.Context, b *raftnodetest.Box) (status.Re
 	return r, space
 }
 
+func isReportedSafe(t *testing.T, ctx context.Context, b *raftnodetest.Box) bool {
+	r, _ := reportAt(t, ctx, b)
+	return r.SafetyVerdict == status.VerdictSafe
+}
+
 // checkBacklog checks the backlog that a box reports, as "STATE COUNT BYTES", and that the summary
 // and the faults agree with it.
 func (f freeSpaceFixture) checkBacklog(box, want string) {

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/health/status"
 	"redhen/provision/ident"
 	"redhen/raftnode/raftnodetest"
 )
@@ -78,7 +77,7 @@ func (p *phoneRun) askPages() {
 	if got := len(listedNamesAt(p.T, p.ctx, p.ownerBox, p.space)); got != len(p.photos) {
 		p.Errorf("the box shows %d of %d photos", got, len(p.photos))
 	}
-	if r, _ := reportAt(p.T, p.ctx, p.ownerBox); r.SafetyVerdict == status.VerdictSafe || p.ownerBox.Node.Space(p.space).EarliestUnreplicated() == math.MaxInt64 {
+	if isReportedSafe(p.T, p.ctx, p.ownerBox) || p.ownerBox.Node.Space(p.space).EarliestUnreplicated() == math.MaxInt64 {
 		for i := range p.isBackedUp {
 			p.isBackedUp[i] = true
 		}
