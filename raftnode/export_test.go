@@ -16,6 +16,7 @@ import (
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/fsm/entry"
+	"redhen/raftnode/network/peer"
 	"redhen/raftnode/replica/recovery"
 	"redhen/raftnode/replica/replicadir"
 	"redhen/raftnode/storage/chunk"
@@ -55,6 +56,12 @@ func (n *Node) commitWriteForTest(ctx context.Context, shard ident.ShardID, w ca
 
 // PauseLoop blocks the Raft loop for d, as if the whole box were suspended.
 func (n *Node) PauseLoop(d time.Duration) { n.core.loopQueue.put(func() { time.Sleep(d) }) }
+
+// DisableProbes makes the box behave like a release that neither serves nor acts on probes.
+func (n *Node) DisableProbes() {
+	n.core.cfg.Net.Handle(peer.ProbeService, nil)
+	n.loop.prober.OnSilent = func(ident.BoxID) {}
+}
 
 // StallApply stops a replica from applying entries until the returned function is called.
 func (n *Node) StallApply(shard ident.ShardID) (resume func()) {

@@ -58,7 +58,8 @@ func (f *wanFixture) raftTermsAt(at *raftnodetest.Box) [2]uint64 {
 }
 
 // TestFailover_SilentLeaderIsReplacedQuickly partitions the leader's house. A write at any other
-// house must become durable in two houses within 2.5 s in the median, and always within 4 s.
+// house must become durable in two houses within 1.2 s. A box without a replica must first ask
+// around for the leader, and may take twice as long.
 func TestFailover_SilentLeaderIsReplacedQuickly(t *testing.T) {
 	for _, tc := range []struct {
 		name                 string
@@ -93,12 +94,11 @@ func TestFailover_SilentLeaderIsReplacedQuickly(t *testing.T) {
 							f.Errorf("the status has the silent box in reach: %+v", m)
 						}
 					}
-					time.Sleep(3 * time.Second)
+					time.Sleep(4 * time.Second) // after a shorter outage, the line would count as unreliable
 					f.circle.Network.Heal()
 					time.Sleep(4 * time.Second)
 				}
-				slices.Sort(took)
-				if f.Log(took); took[len(took)/2] > 2500*time.Millisecond || took[len(took)-1] > 4*time.Second {
+				if f.Log(took); slices.Max(took) > time.Duration(1+tc.houses-tc.copies)*1200*time.Millisecond {
 					f.Error("too slow")
 				}
 			})
@@ -129,7 +129,7 @@ func TestFailover_BarrierAndStatusSkipSilentHouse(t *testing.T) {
 		leader, others := f.leaderAndOthers()
 		f.circle.Network.Partition([]ident.BoxID{leader.BoxKey.BoxID()})
 		began := time.Now()
-		if err := others[0].Node.Space(f.space).Barrier(f.ctx); err != nil || time.Since(began) > 2500*time.Millisecond {
+		if err := others[0].Node.Space(f.space).Barrier(f.ctx); err != nil || time.Since(began) > 1200*time.Millisecond {
 			f.Errorf("a barrier after %v: %v", time.Since(began), err)
 		}
 		began = time.Now()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/raftnode/network/peer"
 )
 
 // raftLoop drives all Raft groups of the box in a single goroutine. Its fields and methods belong
@@ -20,6 +21,7 @@ type raftLoop struct {
 	outgoingFrames         map[ident.BoxID]*frame // messages for each box, sent at the end of the current loop iteration
 	outgoingFrameBytes     map[ident.BoxID]int
 	heartbeatTracker       *heartbeatTracker
+	prober                 *peer.Prober // may be used by any goroutine
 	logWatchdog            logWatchdog
 	departedBoxes          departedBoxes
 	placements             placementCache
@@ -37,6 +39,7 @@ func newRaftLoop(b *nodeCore) *raftLoop {
 		cfg: &b.cfg, log: b.log, bootID: b.bootID, peers: b.peerTracker, watermarkTracker: b.watermarkTracker, interruptionCounter: &b.interruptionCounter,
 		loop: l, keepaliveSender: newKeepaliveSender(b.cfg.Net, b.peerTracker), peerStates: map[ident.BoxID]*peerHeartbeatState{},
 	}
+	l.prober = &peer.Prober{Tracker: b.peerTracker, RPC: b.rpc, Spawn: b.spawn, OnSilent: l.handleSilentBox}
 	return l
 }
 
@@ -128,6 +131,7 @@ func (l *raftLoop) sendFrame(to ident.BoxID) {
 
 // receive accepts a frame from the network and queues it for the loop.
 func (l *raftLoop) receive(from ident.BoxID, b []byte) {
+	l.prober.RecordMessage(from)
 	if isShortHeartbeat(b) {
 		l.core.loopQueue.put(func() { l.heartbeatTracker.handleShortHeartbeat(from, b) })
 		return

@@ -23,6 +23,7 @@ func (l *raftLoop) readIndex(ctx context.Context, rep *replica) (uint64, error) 
 	l.core.loopQueue.put(func() {
 		if g := l.groups[shard]; g != nil {
 			g.wake()
+			l.probeLeader(ctx, shard, g.leaderBox())
 			g.pendingReads[key] = func(index uint64) { got <- index }
 			g.followerCommit.recordReadRequest(key)
 			g.rawNode.ReadIndex([]byte(key))

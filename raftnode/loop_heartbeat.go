@@ -168,6 +168,7 @@ func (t *heartbeatTracker) handleHeartbeat(from ident.BoxID, hb heartbeat) {
 		t.loop.onWatermarksReported(from)
 	}
 	t.peers.RecordHeartbeat(from, time.Unix(0, hb.SentAt), p.rtt)
+	t.loop.prober.RecordHeartbeat(from, p.rtt)
 }
 
 // sleepingShardsHash hashes the IDs and terms of the sleeping shards (idle ones that have stopped

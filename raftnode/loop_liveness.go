@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"context"
 	"sync/atomic"
 	"time"
 
@@ -10,10 +11,10 @@ import (
 )
 
 // Every frame shows that its sender is alive. A box that sends none for a little longer than the
-// heartbeat interval is overdue. That happens long before it counts as offline. No box waits for an
-// overdue box, and the shards that it leads get another leader (group_election.go). Time is counted
-// in ticks here, so that a box that was itself paused does not consider all the others overdue when
-// it resumes.
+// heartbeat interval is overdue, and so is a leader that answers no probe while a request waits for
+// it. That happens long before it counts as offline. No box waits for an overdue box, and the shards
+// that it leads get another leader (group_election.go). Time is counted in ticks here, so that a box
+// that was itself paused does not consider all the others overdue when it resumes.
 
 // frameTiming records how punctually a box's frames have arrived recently.
 type frameTiming struct {
@@ -48,11 +49,8 @@ func (t *heartbeatTracker) detectOverdueBoxes() {
 	for box, p := range t.peerStates {
 		p.sinceLastFrame += t.cfg.TickInterval
 		p.recentLateness -= p.recentLateness / heartbeatLatenessDecayTicks
-		if !p.isOverdue && p.sinceLastFrame > boxHeartbeatInterval+p.allowedLateness() {
-			p.isOverdue = true
-			t.interruptionCounter.count.Add(1)
-			t.log.Debug("box is overdue", "box", box.Short(), "for", p.sinceLastFrame)
-			t.peers.SetOverdue(box, true)
+		if p.sinceLastFrame > boxHeartbeatInterval+p.allowedLateness() {
+			t.markOverdue(box)
 		}
 	}
 	for box, p := range t.peerStates {
@@ -60,6 +58,35 @@ func (t *heartbeatTracker) detectOverdueBoxes() {
 			t.loop.replaceOverdueLeader(box, p.allowedLateness())
 		}
 	}
+}
+
+func (t *heartbeatTracker) markOverdue(box ident.BoxID) {
+	if p := t.stateOf(box); !p.isOverdue {
+		p.isOverdue = true
+		t.interruptionCounter.count.Add(1)
+		t.log.Debug("box is overdue", "box", box.Short(), "for", p.sinceLastFrame)
+		t.peers.SetOverdue(box, true)
+	}
+}
+
+// probeLeader probes the leader of a shard whenever it is quiet, until ctx ends. Any goroutine may
+// call it when it starts to wait for that leader.
+func (l *raftLoop) probeLeader(ctx context.Context, shard ident.ShardID, leader ident.BoxID) {
+	if leader != "" && leader != l.core.cfg.Box {
+		l.core.spawn(func(context.Context) {
+			l.prober.Watch(ctx, leader, func() []ident.BoxID { return l.core.circleReader.otherReplicaHolders(shard) })
+		})
+	}
+}
+
+// handleSilentBox treats a box that has answered no probe as overdue. Any goroutine may call it.
+func (l *raftLoop) handleSilentBox(box ident.BoxID) {
+	l.core.loopQueue.put(func() {
+		if l.prober.IsSilent(box) {
+			l.heartbeatTracker.markOverdue(box)
+			l.replaceOverdueLeader(box, l.heartbeatTracker.stateOf(box).allowedLateness())
+		}
+	})
 }
 
 // isResponsive reports whether a box is online and not overdue, or is this box.

@@ -200,6 +200,7 @@ func (n *Node) openAll() error {
 func (n *Node) registerServices() {
 	n.core.cfg.Net.Receive(n.loop.receive)
 	peer.Serve(n.core.rpc, servicePropose, n.proposer.handleProposeRequest)
+	peer.Serve(n.core.rpc, peer.ProbeService, n.loop.prober.ServeProbe)
 	peer.Serve(n.core.rpc, serviceRead, n.spaces.serveRead)
 	peer.Serve(n.core.rpc, serviceState, n.stateTransfer.handleStateRequest)
 	peer.Serve(n.core.rpc, serviceStatus, n.statusReporter.handleStatusRequest)

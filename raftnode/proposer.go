@@ -155,6 +155,7 @@ func (p *entryProposer) proposeOnce(ctx context.Context, shard ident.ShardID, ke
 	if leader == p.cfg.Box {
 		p.loopQueue.put(func() { failed <- p.loop.propose(shard, p.cfg.Box, e) })
 	} else {
+		p.loop.probeLeader(ctx, shard, leader)
 		p.spawn(func(context.Context) {
 			p.forwardToLeader(ctx, leader, proposeRequest{shard, key, e}, remoteReply, failed)
 		})

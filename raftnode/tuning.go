@@ -18,7 +18,7 @@ const (
 
 // Heartbeats between boxes, and the timeouts that depend on them.
 const (
-	boxHeartbeatInterval  = time.Second
+	boxHeartbeatInterval  = peer.HeartbeatInterval
 	offlineTimeout        = peer.OfflineTimeout
 	partitionTimeout      = 4 * time.Second // a shard without a quorum for this long is partitioned
 	watermarkSaveInterval = time.Minute     // how often the commit positions that other boxes reported are saved, if they changed

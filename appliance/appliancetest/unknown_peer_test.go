@@ -23,7 +23,7 @@ import (
 func memberOnlyProtocols() []string {
 	return []string{
 		"/redhen/beat/1", "/redhen/book/1", "/redhen/call/1", "/redhen/chunk-get/1", "/redhen/chunk-put/1", "/redhen/drill/1", "/redhen/file/1", "/redhen/flood/1",
-		"/redhen/frames/1", "/redhen/free/1", "/redhen/have/1", "/redhen/home/1", "/redhen/knock/1", "/redhen/read/1", "/redhen/settle/1", "/redhen/state/1", "/redhen/status/1",
+		"/redhen/frames/1", "/redhen/free/1", "/redhen/have/1", "/redhen/home/1", "/redhen/knock/1", "/redhen/probe/1", "/redhen/read/1", "/redhen/settle/1", "/redhen/state/1", "/redhen/status/1",
 		"/redhen/chunk-round/1", "/redhen/keeps/1", "/redhen/married/1", "/redhen/marry/1", "/redhen/parting/1",
 		"/redhen/chunk-fetch/1", "/redhen/hint/1", "/redhen/marker/1", "/redhen/reachability/1", "/redhen/striped/1", "/redhen/unlock/1",
 		"/redhen/address/1", "/redhen/backlog/1", "/redhen/rewind/1", "/redhen/http/1/oidc", "/redhen/http/1/service-control", "/redhen/http/1/service-hosting", "/redhen/http/1/service-visitor",

@@ -15,6 +15,8 @@ import (
 )
 
 const (
+	// HeartbeatInterval is the time between two heartbeats from one box to another.
+	HeartbeatInterval = time.Second
 	// OfflineTimeout is how long a box counts as online after its last heartbeat.
 	OfflineTimeout = 4 * time.Second
 	// maxClockSampleAge is how long the clock reading in a box's last heartbeat remains usable.
