@@ -26,6 +26,8 @@ type testLine struct {
 	bitsPerSecond float64
 	rtt, queue    time.Duration
 	lossRate      float64
+	burstLength   float64 // the mean number of consecutive lost packets; zero for independent losses
+	policed       bool    // a token bucket of the size of the queue replaces Anna's queue
 }
 
 // natBox is a libp2p host with its transport, behind a port-restricted NAT.
@@ -34,12 +36,14 @@ type natBox struct {
 	net     *transport.P2PNetwork
 	router  *p2ptest.Router
 	machine *p2ptest.Machine
+	faults  *lineFaults
 }
 
 // natEnv has two boxes that are connected by hole punching on a simulated internet.
 type natEnv struct {
 	t          *testing.T
 	line       testLine
+	internet   *p2ptest.Network
 	anna, bert natBox
 	extraConns atomic.Int64 // the open extra connections that either box has accepted
 	received   atomic.Int64 // the bytes that readTestData has verified
@@ -82,7 +86,8 @@ func newNATEnv(t *testing.T, line testLine, oldBert bool) *natEnv {
 	e := &natEnv{t: t, line: line, echoes: make(chan struct{}, 1)}
 	t.Cleanup(func() { time.Sleep(time.Minute) }) // lets closed QUIC connections drain
 	internet := p2ptest.New(p2ptest.Config{OneWayLatency: line.rtt / 2})
-	public := e.startHost(internet.AddMachine())
+	e.internet = internet
+	public := e.startHost(internet.AddMachine(), newLineFaults())
 	e.anna, e.bert = e.startBox(internet, false), e.startBox(internet, oldBert)
 	e.anna.net.Receive(func(ident.BoxID, []byte) { e.echoes <- struct{}{} })
 	e.bert.net.Receive(e.bert.net.Send)
@@ -90,25 +95,44 @@ func newNATEnv(t *testing.T, line testLine, oldBert bool) *natEnv {
 	p2ptest.FormCircle(t, public, e.anna.Box, e.bert.Box)
 	e.anna.WaitFor(t, "a direct link", 5*time.Minute, func() bool { return e.anna.LinkStateTo(e.bert.Box) == p2p.LinkDirect })
 	time.Sleep(30 * time.Second) // the hosts close redundant connections
-	internet.SetPacketLossRate(line.lossRate)
-	for _, b := range []natBox{e.anna, e.bert} {
-		b.router.LimitBandwidth(line.bitsPerSecond, 0, int(line.bitsPerSecond/8*line.queue.Seconds()))
-	}
+	e.setLine(line)
 	return e
 }
 
-func (e *natEnv) startHost(m *p2ptest.Machine) *p2ptest.Box {
+func (e *natEnv) setLine(line testLine) {
+	for _, b := range []natBox{e.anna, e.bert} {
+		if b.faults.set(line); !line.policed {
+			b.router.LimitBandwidth(line.bitsPerSecond, 0, int(line.bitsPerSecond/8*line.queue.Seconds()))
+		}
+	}
+}
+
+// setLossRate changes the loss rate in both directions.
+func (e *natEnv) setLossRate(rate float64) {
+	line := e.line
+	line.lossRate = rate
+	e.anna.faults.set(line)
+	e.bert.faults.set(line)
+}
+
+func (e *natEnv) startHost(m *p2ptest.Machine, faults *lineFaults) *p2ptest.Box {
 	key, err := ident.NewKey(nil)
 	if err != nil {
 		e.t.Fatal(err)
 	}
-	return p2ptest.StartBox(e.t, m, p2p.Config{Key: key})
+	cfg := m.HostConfig(p2p.Config{Key: key})
+	cfg.ListenUDP = faults.wrap(cfg.ListenUDP)
+	h, err := p2p.New(cfg)
+	if err != nil {
+		e.t.Fatal(err)
+	}
+	return p2ptest.RunBox(e.t, h)
 }
 
 func (e *natEnv) startBox(internet *p2ptest.Network, old bool) natBox {
-	b := natBox{router: internet.AddRouter(p2ptest.PortRestricted)}
+	b := natBox{router: internet.AddRouter(p2ptest.PortRestricted), faults: newLineFaults()}
 	b.machine = b.router.AddMachine()
-	b.Box = e.startHost(b.machine)
+	b.Box = e.startHost(b.machine, b.faults)
 	var host transport.Host = countingHost{b.Host, e}
 	if old {
 		host = struct{ transport.Host }{b.Host}

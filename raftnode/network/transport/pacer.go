@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"time"
@@ -20,12 +21,17 @@ import (
 // uplink (as in LEDBAT, RFC 6817).
 const (
 	targetQueueDelay      = 25 * time.Millisecond
-	minStripedQueueDelay  = 8 * time.Millisecond // lower bound on the target while data is striped
-	slowStartGrowthFactor = 1.5                  // minimum factor by which the congestion window grows per round trip while the delay is below a third of the target
-	stripedGrowthFactor   = 1.2                  // replaces slowStartGrowthFactor while data is striped
+	minStripedQueueDelay  = 8 * time.Millisecond  // lower bound on the target while data is striped
+	maxStripedQueueDelay  = 15 * time.Millisecond // upper bound on that target
+	slowStartGrowthFactor = 1.5                   // minimum factor by which the congestion window grows per round trip while the delay is below a third of the target
+	stripedGrowthFactor   = 1.3                   // replaces slowStartGrowthFactor while data is striped
+	// stripedSmoothing is the part of the way to its target that the window of striped data moves
+	// at each probe (gamma in FAST TCP). Without it, the window oscillates on a long path.
+	stripedSmoothing = 0.3
 
 	minPacedSegmentSize     = 4 << 10 // lower bound on the bytes sent at once, which are normally a sixteenth of the congestion window
 	maxPacedSegmentSize     = 32 << 10
+	packetPayloadSize       = 1200 // fits into every QUIC packet
 	minCongestionWindow     = 2 * minPacedSegmentSize
 	initialCongestionWindow = 64 << 10
 	maxCongestionWindow     = 16 << 20
@@ -54,6 +60,7 @@ type sentProbe struct {
 	bytesSent     int64
 	bytesInFlight int64
 	windowBytes   float64
+	isStriped     bool // the probe also travels as a datagram, so that only a queue can delay it
 }
 
 // pacer limits the rate of bulk data to one box, based on measured one-way delays. Each delay is
@@ -79,9 +86,11 @@ type pacer struct {
 	baseDelayPeriodStart time.Time       // when the current baseDelayPeriod began
 	queueDelays          []time.Duration // queueing delays of the latest probes
 	lastUnsaturatedAt    time.Time       // when a probe last found the link not saturated
-	longestQueueDelay    time.Duration   // since the last call of TakeQueueState
+	wasQueued            bool            // a probe since the last call of TakeQueueState was queued
 	wasBelowTarget       bool            // a probe since that call was queued for less than stripedTargetDelay
+	wasLimitedByDelay    bool            // since that call, the queue has stopped the window of striped data from growing
 	singleConnWindow     int             // see SetStriping
+	windowLimit          int             // see SetStriping
 }
 
 func newPacer() *pacer {
@@ -93,6 +102,9 @@ func (p *pacer) segmentSize() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	size := p.congestionWindow / 16
+	if p.windowLimit > 0 { // the queue is too shallow for bursts
+		return min(max(int(size/4), packetPayloadSize), maxPacedSegmentSize)
+	}
 	if p.singleConnWindow > 0 && p.rtt > 0 {
 		// Striped segments leave as bursts, which must be short compared with the target delay.
 		size = min(size, p.congestionWindow*p.stripedTargetDelay().Seconds()/p.rtt.Seconds()/2)
@@ -105,7 +117,11 @@ func (p *pacer) segmentSize() int {
 func (p *pacer) reserveSendSlot(now time.Time, n int) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if earliest := now.Add(-timerSlack); p.nextSendAt.Before(earliest) {
+	slack := timerSlack
+	if p.windowLimit > 0 { // catching up would cause a burst
+		slack /= 4
+	}
+	if earliest := now.Add(-slack); p.nextSendAt.Before(earliest) {
 		p.nextSendAt = earliest
 	}
 	wait := p.nextSendAt.Sub(now)
@@ -196,7 +212,7 @@ func (p *pacer) wakeWriters() {
 func (p *pacer) recordProbeSent(now time.Time) (next, drain time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.pendingProbes = append(p.pendingProbes, sentProbe{now, p.bytesSent, p.bytesSent - p.bytesAcked, p.congestionWindow})
+	p.pendingProbes = append(p.pendingProbes, sentProbe{now, p.bytesSent, p.bytesSent - p.bytesAcked, p.congestionWindow, p.singleConnWindow > 0})
 	if p.baseDelayPeriodStart.IsZero() {
 		p.baseDelayPeriodStart = now
 	} else if now.Sub(p.baseDelayPeriodStart) > baseDelayPeriod && len(p.baseDelays) > 0 {
@@ -223,15 +239,22 @@ func (p *pacer) handleProbeReply(number uint64, now, arrived time.Time) bool {
 	m := p.pendingProbes[i]
 	p.firstPendingProbe = number + 1
 	p.pendingProbes, p.bytesAcked, p.rtt = p.pendingProbes[i+1:], m.bytesSent, now.Sub(m.sentAt)
+	defer p.wakeWriters()
+	if p.singleConnWindow > 0 && !m.isStriped {
+		return true // the probe may have waited for the link's congestion window
+	}
 	wait := min(p.recordOneWayDelay(arrived.Sub(m.sentAt)), p.rtt)
 	p.queueDelays = append(p.queueDelays[max(0, len(p.queueDelays)+1-queueDelaySampleCount):], wait)
-	p.longestQueueDelay = max(p.longestQueueDelay, slices.Min(p.queueDelays))
+	p.wasQueued = p.wasQueued || slices.Min(p.queueDelays) > 0
 	p.wasBelowTarget = p.wasBelowTarget || wait < p.stripedTargetDelay()
 	if !p.isSaturated(wait) {
 		p.lastUnsaturatedAt = now
 	}
-	p.congestionWindow = min(max(p.nextCongestionWindow(m), minCongestionWindow), maxCongestionWindow)
-	p.wakeWriters()
+	// The window stops growing when the queue holds one segment more than the target.
+	if m.isStriped && (slices.Min(p.queueDelays)-p.stripedTargetDelay()).Seconds()*float64(m.bytesInFlight) > minPacedSegmentSize*p.rtt.Seconds() {
+		p.wasLimitedByDelay = true
+	}
+	p.congestionWindow = max(min(p.nextCongestionWindow(m), float64(cmp.Or(p.windowLimit, maxCongestionWindow))), minCongestionWindow)
 	return true
 }
 
@@ -242,8 +265,14 @@ func (p *pacer) nextCongestionWindow(m sentProbe) float64 {
 	growth := 1 + (p.targetDelay()-slices.Min(p.queueDelays)).Seconds()/max(p.rtt, targetQueueDelay).Seconds()
 	target := min(m.windowBytes, float64(m.bytesInFlight))*growth + minPacedSegmentSize // the extra segment makes flows on one link converge to equal shares
 	switch {
-	case slices.Max(p.queueDelays) < p.targetDelay()/3 && p.singleConnWindow > 0:
-		return max(p.congestionWindow, target, min(m.windowBytes, float64(m.bytesInFlight))*stripedGrowthFactor)
+	case p.singleConnWindow > 0:
+		if slices.Min(p.queueDelays) < p.targetDelay()/3 {
+			target = max(target, min(m.windowBytes, float64(m.bytesInFlight))*stripedGrowthFactor)
+		}
+		if growth > 1 {
+			target = max(target, p.congestionWindow)
+		}
+		return p.congestionWindow + stripedSmoothing*(max(target, m.windowBytes/2)-p.congestionWindow)
 	case slices.Max(p.queueDelays) < p.targetDelay()/3:
 		return max(p.congestionWindow, target, min(m.windowBytes*slowStartGrowthFactor, 2*float64(m.bytesInFlight)))
 	case growth > 1:
@@ -266,7 +295,7 @@ func (p *pacer) targetDelay() time.Duration {
 
 // stripedTargetDelay returns the target for striped data. The caller must hold p.mu.
 func (p *pacer) stripedTargetDelay() time.Duration {
-	return min(max(p.rtt/10, minStripedQueueDelay), targetQueueDelay)
+	return min(max(p.rtt/10, minStripedQueueDelay), maxStripedQueueDelay)
 }
 
 // isSaturated reports whether a queueing delay means that the link is full. The caller must hold
@@ -274,19 +303,22 @@ func (p *pacer) stripedTargetDelay() time.Duration {
 func (p *pacer) isSaturated(wait time.Duration) bool { return wait > p.targetDelay()*4/5 }
 
 // SetStriping implements [stripe.Pacer].
-func (p *pacer) SetStriping(singleConnWindow int) {
+func (p *pacer) SetStriping(singleConnWindow, windowLimit int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.singleConnWindow = singleConnWindow
+	if singleConnWindow > 0 && p.singleConnWindow == 0 {
+		p.queueDelays = nil // they include waits for the link's congestion window
+	}
+	p.singleConnWindow, p.windowLimit = singleConnWindow, windowLimit
 }
 
 // TakeQueueState implements [stripe.Pacer].
-func (p *pacer) TakeQueueState() (standing, deep bool) {
+func (p *pacer) TakeQueueState() (standing, limiting bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	standing, deep = p.longestQueueDelay > 0 && !p.wasBelowTarget, p.longestQueueDelay > 2*targetQueueDelay
-	p.longestQueueDelay, p.wasBelowTarget = 0, false
-	return standing, deep
+	standing, limiting = p.wasQueued && !p.wasBelowTarget, p.wasLimitedByDelay
+	p.wasQueued, p.wasBelowTarget, p.wasLimitedByDelay = false, false, false
+	return standing, limiting
 }
 
 // recordOneWayDelay records a one-way delay and returns the amount by which it exceeds the minimum,

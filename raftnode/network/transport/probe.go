@@ -22,9 +22,12 @@ const (
 	// probeService. A ping reply only echoes the request, which is all zeros, and has no arrival
 	// time. Only the round trip can then be measured, so queueing on the return path is mistaken
 	// for queueing on the forward path.
-	pingProtocol     = "/ipfs/ping/1.0.0"
-	probeSize        = 32
-	probeIdleTimeout = 10 * time.Second // the probe stream ends this long after the last probe
+	pingProtocol = "/ipfs/ping/1.0.0"
+	probeSize    = 32
+	// probeIdleTimeout is how long the probe stream and the extra connections stay open after the last
+	// probe. It is as long as the wait before they could be dialled again. Older releases end the
+	// stream after 20 s.
+	probeIdleTimeout = 17 * time.Second
 
 	// probeDatagramSize is the size of a probe that is sent as a datagram. Eight bytes for the arrival
 	// time are followed by the number of the probe. While data is striped, each probe is sent both on

@@ -5,7 +5,7 @@ import "time"
 const (
 	// A measurement of the baseline loss rate needs this much data and time, and either a loss event
 	// or minSlowGrowthRounds.
-	minBaselineBytes    = 256 << 10
+	minBaselineBytes    = 128 << 10
 	minBaselineDuration = time.Second
 	// minSlowGrowthRounds is the number of round trips without a queue in which the connection's
 	// window must have grown linearly to count as the bottleneck.
@@ -15,10 +15,19 @@ const (
 
 	// Loss counts as congestion once there have been maxExcessLossEvents more events than
 	// lossTolerance times the baseline rate explains. The tolerance covers the sampling error of the
-	// baseline. A rate above maxLossRate always counts as congestion.
+	// baseline. No baseline explains a rate above maxLossRate. One round trip counts for at
+	// most maxExcessPerRound, because a single burst of loss hits all connections.
 	lossTolerance       = 3
 	maxExcessLossEvents = 12
+	maxExcessPerRound   = 4
 	maxLossRate         = 0.06
+
+	// maxDelayLimitedLossRate is tolerated while a queue limits the pacer. It allows for the overflow
+	// before the pacer has slowed down, which takes a few round trips on a long path.
+	maxDelayLimitedLossRate = 0.15
+	// baselineMemory is the number of packets over which the baseline is averaged while it follows
+	// the loss rate.
+	baselineMemory = 1000
 
 	// baselineLifetime is how long striping continues while no queue shows that the pacer is in
 	// control. The baseline is then measured again, because the random loss may have ended.
@@ -27,6 +36,14 @@ const (
 	// After congestion, striping stays off for a time that grows fourfold between these limits.
 	minBackoff = 15 * time.Second
 	maxBackoff = 16 * time.Minute
+
+	// During a backoff, the window shrinks by yieldFactor at each loss, but not below minYieldShare
+	// of what one connection had carried. It then grows by yieldGrowth bytes more in each round trip
+	// than in the one before. That is slower than TCP while losses are frequent, and still fills a
+	// line that has become free.
+	yieldFactor   = 0.7
+	minYieldShare = 0.4
+	yieldGrowth   = 16
 )
 
 // sample describes the traffic of one round trip, or the sum of several.
@@ -40,6 +57,7 @@ type sample struct {
 	// slowGrowthRounds counts the round trips since the last standing queue in which the link's
 	// window grew by only about one packet. quic-go enlarges a window only while it is fully used.
 	slowGrowthRounds int
+	isDelayLimited   bool // in a single round trip: the queue grew long enough to slow down the pacer
 }
 
 func (s *sample) add(other sample) {
@@ -64,7 +82,12 @@ func (s *sample) lossRate() float64 { return float64(s.lossEvents+1) / float64(s
 // A policer or a shallow queue drops packets without delaying them, just as a noisy line does. The
 // difference is that random loss does not depend on the load, whereas the loss at a bottleneck
 // grows with about the square of the number of connections. The detector therefore measures a
-// baseline loss rate with one connection, starts striping, and stops if the rate rises.
+// baseline loss rate with one connection, starts striping, and stops if the rate rises. Loss
+// cannot be congestion while the pacer limits the rate by the length of a queue, because that queue
+// has room. The baseline then follows the loss rate, which varies on a wireless line.
+//
+// Without a queue that the pacer can see, one QUIC connection would still take about three times as
+// much as the household's TCP uploads. The detector therefore limits its window after congestion.
 //
 // Jitter holds a connection back without any loss. quic-go mistakes the delays of Wi-Fi or of a busy
 // processor for a queue and leaves slow start (HyStart), after which its window may need a minute
@@ -76,6 +99,10 @@ type lossDetector struct {
 	expiresAt  time.Time // when the baseline must be measured again
 	retryAt    time.Time // when the current backoff ends
 	backoff    time.Duration
+
+	singleConnWindow int // the bytes per round trip that one connection carried before striping
+	windowLimit      int // in bytes; zero except during a backoff after congestion
+	roundsSinceLoss  int
 }
 
 // observe processes the sample of one round trip in which packets were sent.
@@ -84,7 +111,18 @@ func (d *lossDetector) observe(now time.Time, s sample) {
 	case d.striping:
 		d.checkForCongestion(now, s)
 	case !now.Before(d.retryAt):
+		d.windowLimit = 0
 		d.measureBaseline(now, s)
+	case d.windowLimit > 0:
+		d.adjustWindowLimit(s)
+	}
+}
+
+func (d *lossDetector) adjustWindowLimit(s sample) {
+	if d.roundsSinceLoss++; s.lossEvents > 0 && d.roundsSinceLoss > 2 { // one overflow can span two samples
+		d.windowLimit, d.roundsSinceLoss = int(max(yieldFactor*float64(d.windowLimit), minYieldShare*float64(d.singleConnWindow))), 0
+	} else if s.bytes > d.windowLimit/2 { // an unused window does not grow
+		d.windowLimit += yieldGrowth * d.roundsSinceLoss
 	}
 }
 
@@ -96,21 +134,30 @@ func (d *lossDetector) measureBaseline(now time.Time, s sample) {
 	switch {
 	case complete && b.queuedRounds <= b.rounds/2 && b.lossRate() < maxLossRate:
 		d.striping, d.excessLoss, d.expiresAt = true, 0, now.Add(baselineLifetime)
+		d.singleConnWindow = b.bytes / b.rounds
 	case complete, b.packets > maxBaselinePackets:
 		*b = sample{}
 	}
 }
 
 func (d *lossDetector) checkForCongestion(now time.Time, s sample) {
-	tolerated := min(lossTolerance*d.baseline.lossRate(), maxLossRate) * float64(s.packets)
-	d.excessLoss = max(0, d.excessLoss+float64(s.lossEvents)-tolerated)
-	switch {
-	case d.excessLoss > maxExcessLossEvents:
-		d.backOff(now)
-	case now.After(d.expiresAt):
+	if now.After(d.expiresAt) {
 		*d = lossDetector{}
-	case s.queuedRounds > 0:
-		d.expiresAt = now.Add(baselineLifetime)
+		return
+	}
+	b := &d.baseline
+	tolerated := min(lossTolerance*b.lossRate(), maxLossRate)
+	if s.isDelayLimited {
+		for b.packets > baselineMemory {
+			b.packets, b.lossEvents = b.packets/2, b.lossEvents/2
+		}
+		b.add(s)
+		tolerated, d.expiresAt = maxDelayLimitedLossRate, now.Add(baselineLifetime)
+	}
+	d.excessLoss = max(0, d.excessLoss+min(float64(s.lossEvents)-tolerated*float64(s.packets), maxExcessPerRound))
+	if window := d.singleConnWindow; d.excessLoss > maxExcessLossEvents {
+		d.backOff(now)
+		d.singleConnWindow, d.windowLimit = window, window
 	}
 }
 

@@ -18,7 +18,7 @@ func stripedShare(path func(elapsed time.Duration, striping bool) (lossRate floa
 		s := sample{rounds: 1, duration: rtt, packets: packets, bytes: 1400 * packets, lossEvents: int(lost)}
 		lost -= float64(s.lossEvents)
 		if queued {
-			s.queuedRounds = 1
+			s.queuedRounds, s.isDelayLimited = 1, d.striping
 		}
 		if d.observe(time.Unix(0, 0).Add(elapsed), s); d.striping {
 			striped++
@@ -37,6 +37,15 @@ func TestLossDetector_StripesOnlyForRandomLoss(t *testing.T) {
 		{"no loss", func(time.Duration, bool) (float64, bool) { return 0, false }, 0, 0},
 		{"random loss", func(_ time.Duration, striping bool) (float64, bool) { return 0.01, striping }, 0.99, 1},
 		{"random loss on a line that stays empty", func(time.Duration, bool) (float64, bool) { return 0.01, false }, 0.95, 0.98},
+		{"loss that varies", func(elapsed time.Duration, striping bool) (float64, bool) {
+			return []float64{0.001, 0.02}[elapsed/(3*time.Second)%2], striping && elapsed%(150*time.Millisecond) == 0
+		}, 0.99, 1},
+		{"a burst every second", func(elapsed time.Duration, striping bool) (float64, bool) {
+			if striping && elapsed%time.Second == 0 {
+				return 0.16, false
+			}
+			return 0.001, striping
+		}, 0.99, 1},
 		{"full deep queue", func(time.Duration, bool) (float64, bool) { return 0.01, true }, 0, 0},
 		{"heavy loss", func(time.Duration, bool) (float64, bool) { return 0.1, false }, 0, 0},
 		{"policer", func(_ time.Duration, striping bool) (float64, bool) { return bottleneck[striping], false }, 0, 0.005},
@@ -71,5 +80,33 @@ func TestLossDetector_StripesIfWindowGrowsSlowly(t *testing.T) {
 		if d.striping != tt.want {
 			t.Errorf("%s: striping = %v, want %v", name, d.striping, tt.want)
 		}
+	}
+}
+
+// TestLossDetector_LimitsWindowAfterCongestion checks the window limit during a backoff: it falls to
+// its minimum under frequent loss, recovers without loss, and ends with the backoff.
+func TestLossDetector_LimitsWindowAfterCongestion(t *testing.T) {
+	const window, rtt = 50_000, 50 * time.Millisecond
+	var d lossDetector
+	now := time.Unix(0, 0)
+	run := func(rounds, lossEvents int) int {
+		for range rounds {
+			now = now.Add(rtt)
+			d.observe(now, sample{rounds: 1, duration: rtt, packets: 40, bytes: window, lossEvents: lossEvents})
+		}
+		return d.windowLimit
+	}
+	run(1, 1)
+	if run(19, 0) != 0 || !d.striping {
+		t.Fatalf("after one loss: %+v", d)
+	}
+	if got := run(30, 10); d.striping || float64(got) < minYieldShare*window || got > window/2 {
+		t.Errorf("after congestion: %+v", d)
+	}
+	if got := run(100, 0); got < window {
+		t.Errorf("the limit is %d after five seconds without loss", got)
+	}
+	if got := run(int(minBackoff/rtt), 0); got != 0 {
+		t.Errorf("the limit is %d after the backoff", got)
 	}
 }

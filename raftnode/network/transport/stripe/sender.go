@@ -17,7 +17,7 @@ const (
 	// idleSampleInterval is the time between two samples while there is nothing to measure.
 	idleSampleInterval = 100 * time.Millisecond
 	// minDialInterval keeps the handshakes within the other box's rate limit for new connections.
-	minDialInterval = 20 * time.Second
+	minDialInterval = 17 * time.Second
 	// maxLinearGrowth is the most that a congestion window grows between two samples after slow
 	// start: two packets, because a sample can last a little longer than a round trip.
 	maxLinearGrowth = 3000
@@ -26,11 +26,11 @@ const (
 // Pacer is the delay-based congestion control that limits the total rate of all connections.
 type Pacer interface {
 	// TakeQueueState describes the delay probes since the previous call. The queue was standing if
-	// all of them exceeded the target delay, and deep if any of them exceeded it by far.
-	TakeQueueState() (standing, deep bool)
+	// all of them exceeded the target delay, and limiting if it stopped the window from growing.
+	TakeQueueState() (standing, limiting bool)
 	// SetStriping reports how many bytes per round trip one connection carried before striping
-	// began. Zero means that striping is off.
-	SetStriping(singleConnWindow int)
+	// began. Zero means that striping is off. A windowLimit above zero caps the congestion window.
+	SetStriping(singleConnWindow, windowLimit int)
 	// HandleProbeDatagram processes the reply to a probe from [Sender.SendProbe].
 	HandleProbeDatagram(reply []byte)
 }
@@ -73,6 +73,9 @@ func (s *Sender) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer s.releasePool()
+	if s.detector.striping {
+		s.detector = lossDetector{} // the loss rate may have changed since the last transfer
+	}
 	for interval := idleSampleInterval; sleep.For(ctx, interval) == nil; {
 		link := s.usedLink.Swap(nil)
 		if link == nil || link.ConnectionStats().SmoothedRTT < minRTT {
@@ -104,8 +107,8 @@ func (s *Sender) takeSample(link *quic.Conn, interval time.Duration) sample {
 	} else {
 		stats[link] = link.ConnectionStats()
 	}
-	round := sample{rounds: 1, duration: interval}
-	standing, deep := s.pacer.TakeQueueState()
+	standing, limiting := s.pacer.TakeQueueState()
+	round := sample{rounds: 1, duration: interval, isDelayLimited: limiting && s.activePool.Load() != nil}
 	if standing {
 		round.queuedRounds = 1
 	}
@@ -121,9 +124,6 @@ func (s *Sender) takeSample(link *quic.Conn, interval time.Duration) sample {
 			}
 		}
 	}
-	if deep && s.activePool.Load() != nil {
-		round.lossEvents = 0 // the pacer sees this bottleneck and slows down by itself
-	}
 	s.lastStats = stats
 	return round
 }
@@ -132,10 +132,10 @@ func (s *Sender) takeSample(link *quic.Conn, interval time.Duration) sample {
 func (s *Sender) publishState() {
 	if s.detector.striping && s.pool != nil {
 		s.activePool.Store(s.pool)
-		s.pacer.SetStriping(s.detector.baseline.bytes / s.detector.baseline.rounds)
+		s.pacer.SetStriping(s.detector.singleConnWindow, 0)
 	} else {
 		s.activePool.Store(nil)
-		s.pacer.SetStriping(0)
+		s.pacer.SetStriping(0, s.detector.windowLimit)
 	}
 }
 
