@@ -29,6 +29,22 @@ type Line struct {
 	Policed bool
 	// LossRate is the fraction of packets that are lost at random after they have used the uplink.
 	LossRate float64
+	// BurstLength is the mean number of consecutive packets that are lost. Zero means that losses
+	// are independent of each other.
+	BurstLength float64
+}
+
+// lossChance returns the probability that a packet is lost, given the fate of the one before it.
+// Bursts follow the Gilbert-Elliott model with a good state that loses nothing and a bad state that
+// loses everything.
+func (l Line) lossChance(afterLoss bool) float64 {
+	switch {
+	case l.BurstLength == 0:
+		return l.LossRate
+	case afterLoss:
+		return 1 - 1/l.BurstLength
+	}
+	return l.LossRate / (1 - l.LossRate) / l.BurstLength
 }
 
 // WAN is a simulated wide-area network that carries IP packets between houses. Each house sends
@@ -107,6 +123,7 @@ func (w *WAN) runRouter(from netip.Addr, inFlight chan<- inFlightPacket) {
 	buf := make([]byte, 1<<16)
 	random := rand.New(rand.NewPCG(uint64(binary.BigEndian.Uint32(from.AsSlice())), 0))
 	var busyUntil time.Time // when the uplink will have sent all queued packets
+	var isLost bool
 	for {
 		n, err := w.houseLinks[from].Read(buf)
 		if err != nil {
@@ -124,7 +141,7 @@ func (w *WAN) runRouter(from netip.Addr, inFlight chan<- inFlightPacket) {
 			if line.Policed {
 				sentAt = now
 			}
-			if random.Float64() >= line.LossRate {
+			if isLost = random.Float64() < line.lossChance(isLost); !isLost {
 				inFlight <- inFlightPacket{bytes.Clone(buf[:n]), to, sentAt.Add(line.RoundTripTime / 2)}
 			}
 		}

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"io"
+	"math/rand/v2"
 	"net"
 	"net/netip"
 	"testing"
@@ -60,4 +61,23 @@ func TestWAN_AppliesDelayRateAndQueueLimit(t *testing.T) {
 			t.Errorf("at 1 %% loss, %d of 10000 packets arrived", arrived)
 		}
 	})
+}
+
+func TestLine_LosesPacketsInBursts(t *testing.T) {
+	line, random := Line{LossRate: 0.01, BurstLength: 10}, rand.New(rand.NewPCG(1, 1))
+	var lost, bursts int
+	var wasLost bool
+	for range 1_000_000 {
+		isLost := random.Float64() < line.lossChance(wasLost)
+		if isLost {
+			lost++
+		}
+		if isLost && !wasLost {
+			bursts++
+		}
+		wasLost = isLost
+	}
+	if lost < 9000 || lost > 11000 || bursts < 900 || bursts > 1100 {
+		t.Errorf("%d of a million packets were lost in %d bursts", lost, bursts)
+	}
 }
