@@ -70,8 +70,11 @@ func TestFailover_ProbesCauseNoElection(t *testing.T) {
 							disturb(f, leader, r)
 						}
 					})
-					if fault == "bursts of loss" {
-						time.Sleep(time.Minute) // the first long burst on a line looks just like a failure
+					// The first long burst on a line looks just like a failure, so no follower waits yet.
+					// The leader writes, because such bursts can make an idle box overdue even without probes.
+					for i := 0; i < 40 && fault == "bursts of loss"; i++ {
+						f.timedPut(leader, 100)
+						time.Sleep(time.Second)
 					}
 					for began := time.Now(); time.Since(began) < 30*time.Second; time.Sleep(200 * time.Millisecond) {
 						f.timedPut(others[f.filesWritten%2], 100) // a box that wrote alone would become the leader
