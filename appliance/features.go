@@ -49,6 +49,7 @@ func (a *Appliance) openFeatures() {
 		a.backupDisksFeature,
 		a.backupPartnersFeature,
 		a.backupFetchFeature,
+		a.backupPagesFeature,
 		a.evictionFeature,
 	} {
 		f := open()

@@ -27,7 +27,7 @@ func (a *Appliance) pairingFeature() feature {
 	return feature{
 		operations: slices.Concat(
 			ops.Pairing{Circle: c, Inviter: c.Inviter(), RejoinManager: a.rejoinManager, Diagnoser: a.p2pHost, RequiredVersionHint: hint}.Operations(),
-			ops.Gifts{Circle: c, SDCardWriter: a.sdCardWriter(), RequiredVersionHint: hint, Logger: a.log}.Operations(),
+			ops.Gifts{Circle: c, Partners: a.partners, SDCardWriter: a.sdCardWriter(), RequiredVersionHint: hint, Logger: a.log}.Operations(),
 		),
 		pages:    pagesOf(&giftui.Pages{Preparer: c, Flasher: a.sdCardWriter()}),
 		services: []service{{name: "invitations", run: c.Inviter().Run}},

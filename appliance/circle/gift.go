@@ -49,27 +49,36 @@ type PreparedGift struct {
 // PrepareGift prepares a new box for a friend. It issues an invitation ticket and creates the
 // first-boot settings with which that box joins the circle by itself.
 func (c *Circle) PrepareGift(g GiftOptions) (PreparedGift, error) {
-	g.RecipientLogin, g.Location = account.NormalizeLoginName(g.RecipientLogin), g.Location.normalized()
-	if err := account.CheckLoginName(g.RecipientLogin); err != nil {
+	s, err := c.GiftSettings(g)
+	if err != nil {
 		return PreparedGift{}, err
 	}
-	g.KeeperShare = cmp.Or(g.KeeperShare, DefaultGiftShare)
-	if err := checkKeeperShare(g.KeeperShare); err != nil {
-		return PreparedGift{}, err
-	}
-	if err := c.readState(func(v circlestate.View) error { return checkNamesAvailable(v.Roster(), g.Location) }); err != nil {
-		return PreparedGift{}, err
-	}
-	if g.RecipientName = strings.TrimSpace(roster.NormalizeName(g.RecipientName)); roster.ValidatePersonName(g.RecipientName) != nil || g.RecipientName == g.RecipientLogin {
-		g.RecipientName = "" // the gift derives a name from the login
-	}
-	recipient := pair.GiftRecipient(g.Location.HouseName, cmp.Or(g.RecipientName, g.RecipientLogin))
+	recipient := pair.GiftRecipient(s.HouseName, cmp.Or(s.GiftHints.RecipientName, s.KeeperLogin))
 	t, err := c.IssueTicket(pair.TicketOptions{TTL: pair.GiftTicketTTL, AutoApprove: g.IsPreApproved, GiftRecipient: recipient})
 	if err != nil {
 		return PreparedGift{}, err
 	}
 	code := bootconfig.NewClaimCode()
-	var s bootconfig.Settings
+	s.JoinTicket, s.InviterRoutes, s.ClaimCodeHash = bootconfig.Secret(t.Text()), c.inviterRoutesForGift(t), bootconfig.HashClaimCode(code)
+	return PreparedGift{ClaimCode: code, TicketID: t.ID(), Expires: c.cfg.Now().Add(pair.GiftTicketTTL), FirstBootSettings: s}, nil
+}
+
+// GiftSettings checks g and returns the first-boot settings of a gift, without any invitation.
+func (c *Circle) GiftSettings(g GiftOptions) (s bootconfig.Settings, _ error) {
+	g.RecipientLogin, g.Location = account.NormalizeLoginName(g.RecipientLogin), g.Location.normalized()
+	if err := account.CheckLoginName(g.RecipientLogin); err != nil {
+		return s, err
+	}
+	g.KeeperShare = cmp.Or(g.KeeperShare, DefaultGiftShare)
+	if err := checkKeeperShare(g.KeeperShare); err != nil {
+		return s, err
+	}
+	if err := c.readState(func(v circlestate.View) error { return checkNamesAvailable(v.Roster(), g.Location) }); err != nil {
+		return s, err
+	}
+	if g.RecipientName = strings.TrimSpace(roster.NormalizeName(g.RecipientName)); roster.ValidatePersonName(g.RecipientName) != nil || g.RecipientName == g.RecipientLogin {
+		g.RecipientName = "" // the gift derives a name from the login
+	}
 	if c.cfg.GiftDefaults != nil {
 		s = c.cfg.GiftDefaults()
 	}
@@ -77,10 +86,8 @@ func (c *Circle) PrepareGift(g GiftOptions) (PreparedGift, error) {
 		s.TimeZone = g.TimeZone
 	}
 	s.HouseName, s.BoxName, s.KeeperLogin, s.GiftHints.RecipientName = g.Location.HouseName, g.Location.BoxName, g.RecipientLogin, g.RecipientName
-	s.JoinTicket, s.InviterRoutes, s.WifiNetworks = bootconfig.Secret(t.Text()), c.inviterRoutesForGift(t), g.WifiNetworks
-	s.GiftHints.KeeperShare = g.KeeperShare
-	s.ClaimCodeHash, s.HotspotPassword = bootconfig.HashClaimCode(code), bootconfig.NewHotspotPassword()
-	return PreparedGift{ClaimCode: code, TicketID: t.ID(), Expires: c.cfg.Now().Add(pair.GiftTicketTTL), FirstBootSettings: s}, nil
+	s.WifiNetworks, s.GiftHints.KeeperShare, s.HotspotPassword = g.WifiNetworks, g.KeeperShare, bootconfig.NewHotspotPassword()
+	return s, nil
 }
 
 // checkNamesAvailable returns an error if the house name or the box name in p is invalid or already

@@ -20,6 +20,8 @@ func (a *app) backupCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "backup", Short: "Keep encrypted backups of the whole circle outside it"}
 	cmd.AddCommand(
 		a.backupAddCommand(),
+		a.backupDiskCommand(),
+		a.backupPartnerCommand(),
 		a.backupRunCommand(),
 		a.backupListCommand(),
 		a.backupFetchCommand(),

@@ -69,6 +69,8 @@ func (a *app) giftCommand() *cobra.Command {
 	cmd.Flags().StringVar(&f.request.RecipientLogin, "keeper", "", "name of the recipient")
 	cmd.Flags().BoolVar(&f.request.AutoApprove, "waived", false, "admit the box without further approval")
 	cmd.Flags().StringVar(&f.keeperShare, "reserve", strconv.Itoa(circle.DefaultGiftShare), "percentage of the disk to reserve for the recipient's own files, 10 to 90")
+	cmd.Flags().BoolVar(&f.request.IsPartner, "partner", false, "make the gift a backup partner with its own circle, which cannot read your files")
+	addQuotaFlag(cmd, &f.request.PartnerQuotaBytes)
 	cmd.Flags().BoolVar(&f.checkOnly, "check", false, "instead of preparing a gift, show how large a disk it needs")
 	cmd.Flags().StringVar(&f.wifiSSID, "wifi", "", "name (SSID) of the recipient's Wi-Fi network")
 	cmd.Flags().StringVar(&f.wifiCountry, "country", "", "two-letter country code for Wi-Fi")
@@ -89,6 +91,9 @@ func (a *app) printGiftCheck(cmd *cobra.Command, keeperShare int) error {
 }
 
 func (a *app) createGift(cmd *cobra.Command, f giftFlags, keeperShare int) error {
+	if f.request.PartnerQuotaBytes != 0 && !f.request.IsPartner {
+		return &usageError{errors.New("--quota requires --partner")}
+	}
 	if keeperShare != circle.DefaultGiftShare { // a box of an older release does not know the field
 		f.request.KeeperShare = keeperShare
 	}
@@ -186,6 +191,10 @@ func (a *app) printGift(w io.Writer, f giftFlags, g api.GiftResponse) {
 	}
 	if g.RequiredVersionHint != "" {
 		fmt.Fprintln(w, g.RequiredVersionHint)
+	}
+	if f.request.IsPartner {
+		fmt.Fprintf(w, "The recipient must create their circle by %s. Then save your code with: %s backup code\nTo cancel the gift: %[2]s backup partner cancel %s\n", g.Expires.Format("2 January"), a.program(), g.TicketID)
+		return
 	}
 	fmt.Fprintf(w, "The box must be plugged in by %s. Give the recipient this setup code on paper:\n\n    %s\n\n", g.Expires.Format("2 January"), g.ClaimCode)
 	if f.giftCardPath != "" {

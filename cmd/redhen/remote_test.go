@@ -31,6 +31,8 @@ var remoteCommandLines = []string{
 	"domain ct-search off", "domain remove", "domain home-only on", "domain visitors on",
 	"import .", "export anna out", "rewind anna", "site",
 	"backup add --dir /mnt/b", "backup run", "backup list", "backup code", "backup prune b", "backup remove b", "backup fetch anna x",
+	"backup disk", "backup disk add d", "backup partner", "backup partner invite --quota 1", "backup partner join LINK",
+	"backup partner approve p", "backup partner cancel p", "backup partner set p --quota 1", "backup partner stop p --yes",
 	"bucket create b", "bucket list", "bucket key b", "bucket keys", "bucket revoke k", "bucket member b mia read",
 	"bucket public b on", "bucket cors b off", "bucket protect b on", "bucket rollback b 2h", "bucket purge-history b", "bucket remove b", "bucket restore b",
 	"service list", "service create s", "service set s --audience circle", "service token s", "service move s",

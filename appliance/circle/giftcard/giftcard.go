@@ -22,7 +22,8 @@ import (
 // BoxURL is the URL of the box. It works on a phone that is in the same house as the box.
 const BoxURL = "http://redhen.local/"
 
-// Card is the content of the printed card. HouseName and ClaimCode are required.
+// Card is the content of the printed card. HouseName is required, and so is ClaimCode unless
+// IsPartner is set.
 type Card struct {
 	HouseName      string    // the house that the box goes to
 	RecipientName  string    // who gets the box; may be empty
@@ -32,6 +33,7 @@ type Card struct {
 	WifiName       string    // the network that the box joins by itself; empty if it needs a cable
 	PlugInDeadline time.Time // deadline for plugging the box in, in the giver's time zone; omitted if zero
 	IsPreApproved  bool      // the box joins the circle without a further approval by the person who gives it
+	IsPartner      bool      // the box creates its own circle and becomes the giver's backup partner
 
 	// HotspotName and HotspotPassword describe the Wi-Fi hotspot that the box opens until it is
 	// claimed. They are empty if the box opens no hotspot.
@@ -43,7 +45,7 @@ type Card struct {
 func New(s bootconfig.Settings, claimCode string) Card {
 	c := Card{
 		HouseName: s.HouseName, RecipientName: s.GiftHints.RecipientName, CircleName: s.CircleName, ClaimCode: claimCode,
-		HotspotName: s.HotspotSSID(), HotspotPassword: string(s.HotspotPassword),
+		HotspotName: s.HotspotSSID(), HotspotPassword: string(s.HotspotPassword), IsPartner: s.GiftHints.PartnerTicket != "",
 	}
 	if len(s.WifiNetworks) > 0 {
 		c.WifiName = s.WifiNetworks[0].SSID
@@ -53,7 +55,12 @@ func New(s bootconfig.Settings, claimCode string) Card {
 
 // setupURL returns the text of the main QR code. The claim code is in the fragment, which a browser
 // sends to no server. The box's page only copies the code into its form.
-func (c Card) setupURL() string { return BoxURL + "#code=" + c.ClaimCode }
+func (c Card) setupURL() string {
+	if c.IsPartner {
+		return BoxURL + "claim"
+	}
+	return BoxURL + "#code=" + c.ClaimCode
+}
 
 //go:embed card.html
 var cardTemplate string
@@ -61,7 +68,7 @@ var cardTemplate string
 // RenderHTML renders the card in the translator's language. The page is self-contained and loads
 // nothing. It is designed to be printed on one side of a sheet of paper.
 func RenderHTML(c Card, translator *i18n.Translator) ([]byte, error) {
-	if c.HouseName == "" || c.ClaimCode == "" {
+	if c.HouseName == "" || c.ClaimCode == "" && !c.IsPartner {
 		return nil, errors.New("gift card: house or code is missing")
 	}
 	code, setupErr := qr.Encode(c.setupURL())

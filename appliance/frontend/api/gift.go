@@ -32,6 +32,10 @@ type GiftRequest struct {
 	AutoApprove    bool          `json:"waived,omitempty"`   // let the box join the circle without further approval
 	WifiNetworks   []WifiNetwork `json:"wifi,omitempty"`
 	KeeperShare    int           `json:"reserve,omitempty"` // percentage of the disk to reserve for the recipient, 10 to 90; 50 by default
+	// IsPartner makes the gift create its own circle and store this circle's encrypted backups, without
+	// further approval. PartnerQuotaBytes is the room for the recipient's backups on this box.
+	IsPartner         bool  `json:"partner,omitempty"`
+	PartnerQuotaBytes int64 `json:"partner_quota_bytes,omitempty"`
 	// TargetDevice is the device path of an SD card in a reader of this box. The card is written
 	// with a copy of this box's own operating system. If the path is empty, no card is written.
 	// AllowAnyDisk permits a device that does not look like an SD card.
@@ -54,7 +58,7 @@ type WifiNetwork struct {
 type GiftResponse struct {
 	SettingsTOML           string     `json:"seed,omitempty"`    // redhen.toml for the SD card; empty if the card was written
 	WrittenCardDescription string     `json:"written,omitempty"` // description of the SD card that was written
-	ClaimCode              string     `json:"code"`              // the recipient types it to become the keeper; meant to be printed
+	ClaimCode              string     `json:"code"`              // the recipient types it to become the keeper; empty for a partner
 	TicketID               string     `json:"ticket"`
 	Expires                time.Time  `json:"expires"`
 	GiftCardHTML           string     `json:"card"`            // printable page for the recipient; omits the invitation ticket

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"maps"
+	"net/http"
 	"net/netip"
 	"net/url"
 	"sync"
@@ -157,6 +158,10 @@ func (q *request) unclaimedBoxURLs() (list []string) {
 func (q *request) handleStartJoin(f *page.Form) error {
 	if q.cfg.Circle.IsClaimed() {
 		return q.respondAlreadyClaimed(f)
+	}
+	if t, _ := ticket.ParseAny(f.Get("ticket")); t.Kind == ticket.KindRestore {
+		http.Redirect(q.W, q.R, "/restore/ticket", http.StatusTemporaryRedirect) // repeats the POST
+		return nil
 	}
 	place, person, ok := q.parseJoinForm(f)
 	if !f.Require("ticket") || !ok {

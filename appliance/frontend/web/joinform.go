@@ -94,7 +94,9 @@ func (q *request) handleInvitePreview(f *page.Form) error {
 	defer cancel()
 	preview, err := q.cfg.Circle.PreviewTicket(ctx, f.Get("ticket"))
 	b := invitePreviewBody{CircleName: preview.CircleName, HouseNames: formatHouseNames(preview.CircleInfo)}
-	if refusal, ok := errors.AsType[*pair.RefusalError](err); ok {
+	if t, _ := ticket.ParseAny(f.Get("ticket")); t.Kind == ticket.KindBackup {
+		b.ErrorText = q.ErrorMessage(ticket.ErrBackupTicket)
+	} else if refusal, ok := errors.AsType[*pair.RefusalError](err); ok {
 		_, b.ErrorText, _ = page.FormErrorMessage(q.Translator, refusal)
 	} else if err != nil { // the inviting box is unreachable or the invitation is malformed; submitting the form reports that
 		q.W.WriteHeader(http.StatusNoContent)
@@ -128,7 +130,7 @@ func (q *request) handleTicketPhoto() error {
 	if f.Failed() {
 		return q.renderJoin(f)
 	}
-	if _, err := ticket.Parse(text); err != nil {
+	if _, err := ticket.ParseAny(text); err != nil {
 		f.AddError("photo", "error.no-ticket")
 	} else {
 		f.Values["ticket"] = text

@@ -13,6 +13,7 @@ import (
 	"redhen/appliance/circle/giftcard"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
+	"redhen/appliance/system/backup/partner"
 	"redhen/images/disk/flash"
 	"redhen/provision/bootconfig"
 )
@@ -20,6 +21,7 @@ import (
 // Gifts prepares boxes for friends.
 type Gifts struct {
 	Circle       *circle.Circle
+	Partners     *partner.Service
 	SDCardWriter SDCardWriter // nil if the box does not run from an SD card
 	// RequiredVersionHint says which version of redhen a new box needs, or returns "" if any will do.
 	RequiredVersionHint func(*i18n.Translator) string
@@ -37,7 +39,7 @@ func (s Gifts) Operations() []Operation {
 }
 
 func (s Gifts) create(ctx context.Context, by api.Caller, in api.GiftRequest) (api.GiftResponse, error) {
-	if err := checkAutoApproval(by, in.AutoApprove); err != nil {
+	if err := checkAutoApproval(by, in.AutoApprove || in.IsPartner); err != nil {
 		return api.GiftResponse{}, err
 	}
 	order := circle.GiftOptions{Location: circle.BoxLocation{HouseName: in.HouseName, BoxName: in.BoxName}, RecipientLogin: in.RecipientLogin, RecipientName: in.RecipientName, IsPreApproved: in.AutoApprove, KeeperShare: in.KeeperShare, TimeZone: in.TimeZone}
@@ -54,14 +56,21 @@ func (s Gifts) create(ctx context.Context, by api.Caller, in api.GiftRequest) (a
 	if err != nil {
 		return api.GiftResponse{}, err
 	}
-	p, err := s.Circle.PrepareGift(order)
+	prepare, revoke := s.Circle.PrepareGift, s.Circle.Inviter().RevokeTicket
+	if in.IsPartner {
+		prepare = func(g circle.GiftOptions) (circle.PreparedGift, error) {
+			return s.preparePartner(ctx, by, g, in.PartnerQuotaBytes)
+		}
+		revoke = s.Partners.Cancel
+	}
+	p, err := prepare(order)
 	if err != nil {
 		return api.GiftResponse{}, err
 	}
 	if in.TargetDevice != "" {
 		if err := s.SDCardWriter.WriteCard(ctx, target, p.FirstBootSettings); err != nil {
 			s.Logger.Warn("cannot write gift image to card", "onto", target.Path, "err", err)
-			err = errors.Join(err, s.Circle.Inviter().RevokeTicket(p.TicketID)) // no card carries the invitation
+			err = errors.Join(err, revoke(p.TicketID)) // no card carries the invitation
 			return api.GiftResponse{}, sdCardError(flash.ExplainWriteError(err))
 		}
 	}
@@ -75,6 +84,25 @@ func (s Gifts) create(ctx context.Context, by api.Caller, in api.GiftRequest) (a
 		g.SettingsTOML, g.RequiredVersionHint = string(bootconfig.EncodeTOML(p.FirstBootSettings)), s.RequiredVersionHint(by.Translator)
 	}
 	return g, err
+}
+
+// preparePartner prepares a gift that becomes this box's backup partner.
+func (s Gifts) preparePartner(ctx context.Context, by api.Caller, g circle.GiftOptions, quotaBytes int64) (none circle.PreparedGift, _ error) {
+	if !keepsThisBox(s.Circle, by) {
+		return none, ErrNotBoxKeeper
+	}
+	settings, err := s.Circle.GiftSettings(g)
+	if err != nil {
+		return none, err
+	}
+	name := cmp.Or(settings.GiftHints.RecipientName, settings.KeeperLogin)
+	t, err := s.Partners.Offer(ctx, partner.Offer{IsGift: true, WantsRoom: true, QuotaBytes: quotaBytes, Name: name})
+	if err != nil {
+		return none, err
+	}
+	pairing, _ := s.Partners.Pairing(t.ID())
+	settings.GiftHints.PartnerTicket = bootconfig.Secret(t.Text())
+	return circle.PreparedGift{FirstBootSettings: settings, TicketID: t.ID(), Expires: pairing.Expires}, nil
 }
 
 func (s Gifts) check(ctx context.Context, by api.Caller, in api.CheckGiftRequest) (api.GiftCheck, error) {

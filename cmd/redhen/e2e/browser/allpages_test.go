@@ -93,6 +93,7 @@ func (p *phoneBrowser) checkAllKeeperPages(at *testBox) {
 	p.visitAndCheckPage(base, "manual-guide", "/help/guide/start", "Back up your phone")
 	p.visitAndCheckPage(base, "manual-runbook", "/help/operator/lost-house", "Is anything lost?")
 	p.createAndRevokeGift(base)
+	p.checkBackupPages(base)
 	p.visitAndCheckPage(base, "drill", "/circle/drill", "goes offline for a minute")
 	p.visitAndCheckPage(base, "name", "/circle/name", "Free web address")
 	p.visitAndCheckPage(base, "relay-invitation", "/n", "Invitation link")

@@ -21,6 +21,7 @@ import (
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
+	"redhen/appliance/i18n/userinput"
 	"redhen/images/disk/flash"
 	"redhen/provision/bootconfig/imager"
 	"redhen/provision/pair"
@@ -93,7 +94,9 @@ type pendingGift struct {
 	Problem   string // why the gift has not connected; may be empty
 }
 
-func (p *Pages) handleGiftForm(q *page.Request) error { return p.renderGiftForm(q, q.NewForm()) }
+func (p *Pages) handleGiftForm(q *page.Request) error {
+	return p.renderGiftForm(q, q.NewFormWithValues(map[string]string{"partner": q.R.FormValue("partner")}))
+}
 
 func (p *Pages) renderGiftForm(q *page.Request, f *page.Form) error {
 	body := giftFormBody{IsHardToFind: !p.Preparer.CanGiftFindThisBox(q.R.Context())}
@@ -130,7 +133,7 @@ func handleExtendGift(q *page.Request, f *page.Form) error {
 type giftPackage struct {
 	api.GiftResponse
 	HouseName, Recipient, ExpiryDate string
-	PreApproved                      bool
+	PreApproved, IsPartner           bool
 	CreatedAt                        time.Time // by the monotonic clock
 }
 
@@ -138,12 +141,13 @@ type giftPackage struct {
 // to the page from which they are downloaded.
 func (p *Pages) handleCreateGift(q *page.Request, f *page.Form) (err error) {
 	rerender := func(f *page.Form) error { return p.renderGiftForm(q, f) }
-	if !f.Require("invitee", "house") {
+	quota := f.ParseField("quota", userinput.Size)
+	if !f.Require("invitee", "house") || f.Failed() {
 		return rerender(f)
 	}
 	in := api.GiftRequest{
 		HouseName: f.Get("house"), BoxName: cmp.Or(f.Get("box"), f.Get("house")), RecipientLogin: recipientLogin(f.Get("invitee")), RecipientName: f.Get("invitee"),
-		Language: q.Translator.Lang(), TimeZone: f.Get("zone"), AutoApprove: f.Get("waived") != "",
+		Language: q.Translator.Lang(), TimeZone: f.Get("zone"), AutoApprove: f.Get("waived") != "", IsPartner: f.Get("partner") != "", PartnerQuotaBytes: quota,
 	}
 	if in.KeeperShare, err = circle.ParseKeeperShare(cmp.Or(f.Get("reserve"), strconv.Itoa(circle.DefaultGiftShare))); err != nil {
 		f.Error = q.Translate("need.reserve")
@@ -152,7 +156,7 @@ func (p *Pages) handleCreateGift(q *page.Request, f *page.Form) (err error) {
 	if f.Get("wifi") != "" {
 		in.WifiNetworks = []api.WifiNetwork{{SSID: f.Get("wifi"), Password: f.Get("wifi-password"), Country: f.Get("country")}}
 	}
-	if in.AutoApprove {
+	if in.AutoApprove || in.IsPartner {
 		if err := q.Confirm(); err != nil {
 			return q.RenderFormError(f, err, rerender, "password")
 		}
@@ -168,7 +172,7 @@ func (p *Pages) handleCreateGift(q *page.Request, f *page.Form) (err error) {
 	case err != nil:
 		return q.RenderFormError(f, err, rerender, "wifi")
 	}
-	gift := giftPackage{prepared, in.HouseName, in.RecipientName, q.Translator.FormatDate(prepared.Expires), in.AutoApprove, q.MonotonicNow()}
+	gift := giftPackage{prepared, in.HouseName, in.RecipientName, q.Translator.FormatDate(prepared.Expires), in.AutoApprove, in.IsPartner, q.MonotonicNow()}
 	q.Redirect("/invite/gift/" + q.FlashStore.Put(q.UserSession.Account, gift, giftDownloadTTL))
 	return nil
 }
@@ -234,9 +238,12 @@ func handleSettingsFile(q *page.Request, f *page.Form) error {
 	if !ok {
 		return nil
 	}
-	if g.PreApproved && q.MonotonicNow().Sub(g.CreatedAt) > account.ConfirmationLifetime && q.Confirm() != nil {
-		title := q.Translate("present.file.button")
-		return q.RenderConfirmation(f, page.Confirmation{Title: title, Text: q.Translate("admit.gift"), Button: title, CancelURL: path.Dir(q.R.URL.Path), IsDownload: true})
+	if (g.PreApproved || g.IsPartner) && q.MonotonicNow().Sub(g.CreatedAt) > account.ConfirmationLifetime && q.Confirm() != nil {
+		title, text := q.Translate("present.file.button"), q.Translate("admit.gift")
+		if g.IsPartner {
+			text = q.Translate("backups.pairing.confirm.text")
+		}
+		return q.RenderConfirmation(f, page.Confirmation{Title: title, Text: text, Button: title, CancelURL: path.Dir(q.R.URL.Path), IsDownload: true})
 	}
 	sendAttachment(q, "redhen.toml", []byte(g.SettingsTOML))
 	return nil

@@ -5,12 +5,15 @@ package mergeui
 import (
 	"embed"
 	"errors"
+	"net/http"
 
 	"redhen/appliance/circle/circlemerge"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/web/admin/backupui"
 	"redhen/provision/ident"
 	"redhen/provision/pair"
+	"redhen/provision/pair/ticket"
 )
 
 // Templates holds the HTML templates of this package.
@@ -59,6 +62,10 @@ func renderMergeForm(q *page.Request, f *page.Form) error {
 func renderPreview(q *page.Request, f *page.Form) error {
 	if !f.Require("ticket") {
 		return renderMergeForm(q, f)
+	}
+	if _, err := ticket.Parse(f.Get("ticket")); errors.Is(err, ticket.ErrBackupTicket) {
+		http.Redirect(q.W, q.R, backupui.AcceptPath, http.StatusTemporaryRedirect) // repeats the POST
+		return nil
 	}
 	preview, err := page.Do(q, api.PreviewMerge, api.MergeRequest{TicketText: f.Get("ticket")})
 	if err != nil {

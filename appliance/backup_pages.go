@@ -1,0 +1,19 @@
+package appliance
+
+import (
+	"slices"
+
+	"redhen/appliance/frontend/api/ops"
+	"redhen/appliance/frontend/web/admin/backupui"
+)
+
+// backupPagesFeature lets keepers choose USB disks and backup partners, and serves the Backups page.
+func (a *Appliance) backupPagesFeature() feature {
+	return feature{
+		operations: slices.Concat(
+			ops.BackupDisks{Backups: ops.Backups{Circle: a.circle, Service: a.backups}, Disks: a.usbDisks}.Operations(),
+			ops.BackupPartners{Service: a.partners}.Operations(),
+		),
+		pages: a.pagesWithKey(&backupui.Pages{Service: a.backups, HasUSBDisks: a.usbDisks != nil}),
+	}
+}

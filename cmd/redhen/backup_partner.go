@@ -1,0 +1,181 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n/userinput"
+	"redhen/provision/pair/qr"
+)
+
+// backupDiskCommand returns "redhen backup disk", which lists the USB disks or chooses one.
+func (a *app) backupDiskCommand() *cobra.Command {
+	var r api.AddBackupDiskRequest
+	add := a.backupKeeperCommand("add ID", "Back up to a USB disk whenever it is plugged in, and print the backup code", &r.BackupRequest, func(ctx context.Context) error {
+		return printResponse(ctx, a, api.AddBackupDisk, r, printBackupCode)
+	})
+	add.PreRun = func(_ *cobra.Command, args []string) { r.ID = args[0] }
+	add.Flags().BoolVar(&r.Erase, "erase", false, "erase the whole disk if the box cannot write to it")
+	cmd := &cobra.Command{
+		Use: "disk", Short: "List the USB disks that a flashed box could back up to", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return printResponse(cmd.Context(), a, api.ListBackupDisks, api.None{}, func(w io.Writer, disks []api.BackupDisk) {
+				if len(disks) == 0 {
+					fmt.Fprintln(w, "No USB disk found.")
+				}
+				for _, d := range disks {
+					fmt.Fprintf(w, "%s  %s: %s\n", d.ID, d.Name, d.Description)
+					for _, lost := range d.Erases {
+						fmt.Fprintln(w, "    --erase deletes:", lost)
+					}
+				}
+			})
+		},
+	}
+	cmd.AddCommand(add)
+	return cmd
+}
+
+// backupPartnerCommand returns "redhen backup partner", which lists the pairings and stored backups.
+func (a *app) backupPartnerCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "partner", Short: "List the invitations to backup partners, and the backups that this box stores for them", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return printResponse(cmd.Context(), a, api.ListBackupPartners, api.None{}, printBackupPartners)
+		},
+	}
+	cmd.AddCommand(a.partnerInviteCommand(), a.partnerJoinCommand(), a.partnerApproveCommand(), &cobra.Command{
+		Use: "cancel PARTNER", Short: "Cancel an invitation, or reject the box that has used it", Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.printSuccessIfOK(api.CancelBackupPairing.Run(cmd.Context(), a.apiClient(), api.BackupPartnerRequest{ID: args[0]}), "Invitation cancelled.")
+		},
+	}, a.partnerSetCommand(), a.partnerStopCommand())
+	return cmd
+}
+
+func printBackupPartners(w io.Writer, list api.BackupPartners) {
+	fmt.Fprintf(w, "This box can offer %s.\n", status.FormatBytes(list.RoomBytes))
+	for _, p := range list.Pairings {
+		fmt.Fprintf(w, "%s  %s\n", p.ID, p.Message)
+		if p.Stage == api.PairingComparing && p.WantsRoom && !p.IsInviter {
+			fmt.Fprintln(w, "    To store the partner's backups too, approve with --quota.")
+		}
+		if p.IsOpen() && p.Words != nil {
+			fmt.Fprintf(w, "    %s\n", formatVerificationWords(p.Words))
+		}
+		printDiagnosis(w, p.Diagnosis)
+	}
+	for _, b := range list.Stored {
+		last := "none"
+		if !b.LastBackup.IsZero() {
+			last = b.LastBackup.Local().Format("2006-01-02 15:04")
+		}
+		fmt.Fprintf(w, "%s  %s uses %s of %s. Last backup: %s. %s\n", b.ID, b.Name, status.FormatBytes(b.Bytes), status.FormatBytes(b.QuotaBytes), last, b.Problem)
+		if b.KeepsEverything {
+			fmt.Fprintln(w, "    Everything is kept.")
+		} else if b.IsPruningHeld {
+			fmt.Fprintln(w, "    Old backups are kept. Ask whether any files are missing, then use set --confirm-pruning.")
+		}
+	}
+}
+
+// addQuotaFlag adds the flag --quota, which sets bytes.
+func addQuotaFlag(cmd *cobra.Command, bytes *int64) {
+	cmd.Flags().Func("quota", "the room for the partner's backups on this box, as `GIGABYTES` or with a unit", func(text string) (err error) {
+		*bytes, err = userinput.SizeArgument(text)
+		return err
+	})
+}
+
+func (a *app) partnerInviteCommand() *cobra.Command {
+	var r api.InviteBackupPartnerRequest
+	cmd := &cobra.Command{
+		Use: "invite", Short: "Offer room to a friend's circle, or help a partner to restore", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return printResponse(cmd.Context(), a, api.InviteBackupPartner, r, func(w io.Writer, t api.BackupInvitation) {
+				if code, err := qr.Encode(t.Link); err == nil {
+					fmt.Fprintln(w, code.TerminalText())
+				}
+				fmt.Fprintf(w, "Link: %s\nValid for a day. When your friend has opened it, compare the words in %s backup partner, then run:\n    %[2]s backup partner approve %s\n", t.Link, a.program(), t.ID)
+			})
+		},
+	}
+	addQuotaFlag(cmd, &r.QuotaBytes)
+	cmd.Flags().BoolVar(&r.WantsRoom, "mutual", false, "also ask the friend to store this circle's backups")
+	cmd.Flags().StringVar(&r.Restore, "restore", "", "instead, let a new box download the backup of this `PARTNER`")
+	cmd.MarkFlagsOneRequired("quota", "mutual", "restore")
+	cmd.MarkFlagsMutuallyExclusive("restore", "quota")
+	cmd.MarkFlagsMutuallyExclusive("restore", "mutual")
+	return cmd
+}
+
+func (a *app) partnerJoinCommand() *cobra.Command {
+	var address string
+	cmd := &cobra.Command{
+		Use: "join LINK", Short: "Connect to the box of a friend who has sent an invitation", Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return printResponse(cmd.Context(), a, api.JoinBackupPartner, api.JoinBackupPartnerRequest{Link: args[0], Address: address}, func(w io.Writer, p api.BackupPairing) {
+				fmt.Fprintf(w, "%s\nCompare the words in %s backup partner, then run:\n    %[2]s backup partner approve %s\n", p.Message, a.program(), p.ID)
+			})
+		},
+	}
+	cmd.Flags().StringVar(&address, "at", "", "the `HOST:PORT` at which the friend's box takes backups, if it is not found otherwise")
+	return cmd
+}
+
+func (a *app) partnerApproveCommand() *cobra.Command {
+	var r api.ApproveBackupPairingRequest
+	cmd := &cobra.Command{
+		Use: "approve PARTNER", Short: "Confirm that the friend sees the same words; both sides do this", Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			r.ID = args[0]
+			return a.printSuccessIfOK(api.ApproveBackupPairing.Run(cmd.Context(), a.apiClient(), r), "Approved. If this circle sends backups, save its code once both sides have approved: %s backup code", a.program())
+		},
+	}
+	addQuotaFlag(cmd, &r.ReturnBytes)
+	return cmd
+}
+
+func (a *app) partnerSetCommand() *cobra.Command {
+	var r api.UpdateStoredBackupRequest
+	var quota int64
+	var keepEverything bool
+	cmd := &cobra.Command{
+		Use: "set PARTNER", Short: "Change how this box stores a partner's backups", Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if r.ID = args[0]; cmd.Flags().Changed("quota") {
+				r.QuotaBytes = &quota
+			}
+			if cmd.Flags().Changed("keep-everything") {
+				r.KeepEverything = &keepEverything
+			}
+			return a.printSuccessIfOK(api.UpdateStoredBackup.Run(cmd.Context(), a.apiClient(), r), "Saved.")
+		},
+	}
+	addQuotaFlag(cmd, &quota)
+	cmd.Flags().BoolVar(&keepEverything, "keep-everything", false, "delete no old backups; --keep-everything=false ends this")
+	cmd.Flags().BoolVar(&r.ConfirmPruning, "confirm-pruning", false, "delete old backups again, after the partner has said that no files are missing")
+	cmd.MarkFlagsOneRequired("quota", "keep-everything", "confirm-pruning")
+	return cmd
+}
+
+func (a *app) partnerStopCommand() *cobra.Command {
+	var isConfirmed bool
+	cmd := &cobra.Command{
+		Use: "stop PARTNER", Short: "Stop storing a partner's backups, and delete them", Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if !isConfirmed {
+				return &usageError{errors.New("this deletes what may be the only copy of the partner's files: ask them first, then add --yes")}
+			}
+			return a.printSuccessIfOK(api.StopStoringBackup.Run(cmd.Context(), a.apiClient(), api.BackupPartnerRequest{ID: args[0]}), "The backups are being deleted.")
+		},
+	}
+	cmd.Flags().BoolVar(&isConfirmed, "yes", false, "confirm that the backups are deleted for good")
+	return cmd
+}
