@@ -176,6 +176,6 @@ func (a *app) partnerStopCommand() *cobra.Command {
 			return a.printSuccessIfOK(api.StopStoringBackup.Run(cmd.Context(), a.apiClient(), api.BackupPartnerRequest{ID: args[0]}), "The backups are being deleted.")
 		},
 	}
-	cmd.Flags().BoolVar(&isConfirmed, "yes", false, "confirm that the backups are deleted for good")
+	cmd.Flags().BoolVar(&isConfirmed, "yes", false, "confirm that the backups are deleted permanently")
 	return cmd
 }
