@@ -326,6 +326,12 @@ func (f *File) Read(b []byte) (int, error) {
 	return n, mapStoreError(err)
 }
 
+// CopyTo is like [manifest.Reader.CopyTo]. It returns the same errors as Read, or the error of w.
+func (f *File) CopyTo(w io.Writer, n int64) (int64, error) {
+	written, err := f.Reader.CopyTo(w, n)
+	return written, mapStoreError(err)
+}
+
 // ReadAt implements io.ReaderAt. It returns the same errors as Read.
 func (f *File) ReadAt(b []byte, off int64) (int, error) {
 	n, err := f.Reader.ReadAt(b, off)

@@ -106,6 +106,12 @@ type errorRecordingReader struct {
 	err error
 }
 
+// CopyTo lets [download.Copy] reach the file, and records any error.
+func (r *errorRecordingReader) CopyTo(w io.Writer, n int64) (written int64, err error) {
+	written, r.err = download.Copy(w, r.ReadSeeker, n)
+	return written, r.err
+}
+
 // Read implements io.Reader and records any error other than io.EOF.
 func (r *errorRecordingReader) Read(b []byte) (int, error) {
 	n, err := r.ReadSeeker.Read(b)

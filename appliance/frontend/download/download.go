@@ -17,8 +17,16 @@ func ServeContent(w http.ResponseWriter, r *http.Request, modified time.Time, co
 	http.ServeContent(largeBufferWriter{w}, r, "", modified, content)
 }
 
+// copier is a reader that can write its next n bytes to w from its own buffers, as a stored file can.
+type copier interface {
+	CopyTo(w io.Writer, n int64) (int64, error)
+}
+
 // Copy is like io.Copy, but uses large writes and copies at most size bytes.
 func Copy(w io.Writer, r io.Reader, size int64) (int64, error) {
+	if c, ok := r.(copier); ok {
+		return c.CopyTo(struct{ io.Writer }{w}, size)
+	}
 	buffer := make([]byte, max(1, min(size, maxWriteBytes)))
 	return io.CopyBuffer(struct{ io.Writer }{w}, io.LimitReader(r, size), buffer) // hide w's ReadFrom, which would ignore the buffer
 }
@@ -29,7 +37,9 @@ type largeBufferWriter struct{ http.ResponseWriter }
 // ReadFrom implements io.ReaderFrom. http.ServeContent calls it through io.CopyN.
 func (w largeBufferWriter) ReadFrom(r io.Reader) (int64, error) {
 	if limited, ok := r.(*io.LimitedReader); ok {
-		return Copy(w.ResponseWriter, limited, limited.N)
+		n, err := Copy(w.ResponseWriter, limited.R, limited.N)
+		limited.N -= n
+		return n, err
 	}
 	return io.Copy(w.ResponseWriter, r)
 }

@@ -125,7 +125,7 @@ func (q *request) sendContent(o catalog.Object, selected selection) error {
 	q.sendSelectionHeaders(o, selected)
 	_, err := q.w.Write(buf)
 	if err == nil {
-		_, err = io.CopyBuffer(q.w, io.LimitReader(content, selected.length-int64(len(buf))), buf)
+		_, err = content.CopyTo(q.w, selected.length-int64(len(buf)))
 	}
 	if err != nil {
 		q.cfg.Logger.Debug("S3 download was interrupted", "bucket", q.bucketName, "err", err)

@@ -7,9 +7,14 @@ import (
 	"io/fs"
 	"slices"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"redhen/raftnode/storage/chunk"
 )
+
+// maxFastLoadTime is the time within which a chunk comes from the page cache or a fast disk.
+const maxFastLoadTime = 2 * time.Millisecond
 
 // Reader reads the file version that a Content describes. It holds up to two data chunks and one
 // hash list in memory.
@@ -18,7 +23,7 @@ import (
 // or right after its predecessor.
 //
 // ReadAt is safe for concurrent use, including concurrently with Read. Only one goroutine at a time
-// may call Read or Seek.
+// may call Read, CopyTo or Seek.
 type Reader struct {
 	content       Content
 	validationErr error // non-nil if content is invalid
@@ -26,7 +31,8 @@ type Reader struct {
 	cancel        context.CancelFunc
 	releaseBuffer func([]byte)
 
-	offset int64 // position of the next Read
+	offset       int64       // position of the next Read
+	loadsAreFast atomic.Bool // the last chunk took less than maxFastLoadTime
 
 	mu            sync.Mutex // guards closed and cachedFetches
 	closed        bool
@@ -41,10 +47,11 @@ type Reader struct {
 // chunkFetch is the fetch of one data chunk. The fields data and err are valid once done is closed.
 type chunkFetch struct {
 	chunkIndex int64
+	isStarted  atomic.Bool
 	done       chan struct{}
 	data       []byte
 	err        error
-	// refCount counts the references to the fetch: one for the fetching goroutine, one for each
+	// refCount counts the references to the fetch: one until it is loaded, one for each
 	// read that uses data, and one while the fetch is in Reader.cachedFetches. It is guarded by
 	// Reader.mu.
 	refCount int
@@ -102,6 +109,23 @@ func (r *Reader) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// CopyTo is like io.Copy for the next n bytes, but passes the verified chunks to w without copying
+// them. It prefetches only while chunks are slow to load. Otherwise one goroutine loads and writes
+// each chunk in the same buffer, which saves a third of the processor time of a download.
+func (r *Reader) CopyTo(w io.Writer, n int64) (written int64, err error) {
+	if r.validationErr != nil || len(r.content.Chunks) == 0 {
+		return io.Copy(w, io.LimitReader(r, n))
+	}
+	for err == nil && written < n && r.offset < r.content.Size {
+		err = r.withChunk(r.offset, !r.loadsAreFast.Load(), func(b []byte) error {
+			m, err := w.Write(b[:min(int64(len(b)), n-written, chunk.MaxSize/4)]) // the second part starts the first prefetch
+			r.offset, written = r.offset+int64(m), written+int64(m)
+			return err
+		})
+	}
+	return written, err
+}
+
 // Seek sets the offset of the next Read. The offset may be beyond the end of the file.
 func (r *Reader) Seek(offset int64, whence int) (int64, error) {
 	switch whence {
@@ -146,27 +170,26 @@ func (r *Reader) readPartial(p []byte, off int64, prefetch bool) (int, error) {
 	case len(r.content.Chunks) == 0:
 		return copy(p, r.content.Inline[off:]), nil
 	}
-	n, err := r.copyFromChunk(p, off, prefetch)
-	if err != nil {
-		return 0, fmt.Errorf("read at %d: %w", off, err)
-	}
-	return n, nil
+	n := 0
+	err := r.withChunk(off, prefetch, func(b []byte) error { n = copy(p, b); return nil })
+	return n, err
 }
 
-// copyFromChunk copies bytes to p from the data chunk that contains the file offset off.
-func (r *Reader) copyFromChunk(p []byte, off int64, prefetch bool) (int, error) {
+// withChunk calls use with the bytes from the file offset off to the end of their data chunk.
+func (r *Reader) withChunk(off int64, prefetch bool, use func([]byte) error) error {
 	f, err := r.acquireChunk(off/chunk.MaxSize, prefetch)
+	if err == nil {
+		defer r.unref(f)
+		r.load(f)
+		err = f.err
+	}
 	if err != nil {
-		return 0, err
+		return fmt.Errorf("read at %d: %w", off, err)
 	}
-	defer r.unref(f)
-	if <-f.done; f.err != nil {
-		return 0, f.err
-	}
-	return copy(p, f.data[off%chunk.MaxSize:]), nil
+	return use(f.data[off%chunk.MaxSize:])
 }
 
-// acquireChunk returns the fetch of the i-th data chunk, and starts the fetch if necessary. If
+// acquireChunk returns the fetch of the i-th data chunk, which the caller must load. If
 // prefetch is true and chunk i or i-1 is already cached, it also starts fetching chunk i+1. All
 // chunks other than i and i+1 are evicted from the cache. The caller must call unref on the result.
 func (r *Reader) acquireChunk(i int64, prefetch bool) (*chunkFetch, error) {
@@ -176,13 +199,18 @@ func (r *Reader) acquireChunk(i int64, prefetch bool) (*chunkFetch, error) {
 		return nil, fs.ErrClosed
 	}
 	prefetch = prefetch && slices.ContainsFunc(r.cachedFetches, func(f *chunkFetch) bool { return f.chunkIndex == i || f.chunkIndex == i-1 })
-	f := r.findOrStartFetch(i)
+	f := r.findFetch(i)
+	if f == nil {
+		f = r.newFetch(i)
+	}
 	keep := []*chunkFetch{f}
 	if i+1 < dataChunkCount(r.content.Size) {
 		if next := r.findFetch(i + 1); next != nil {
 			keep = append(keep, next)
 		} else if prefetch {
-			keep = append(keep, r.findOrStartFetch(i+1))
+			next = r.newFetch(i + 1)
+			keep = append(keep, next)
+			go r.load(next) // Close waits for it
 		}
 	}
 	f.refCount++
@@ -215,19 +243,24 @@ func (r *Reader) unrefLocked(f *chunkFetch) {
 	}
 }
 
-// findOrStartFetch returns the cached fetch of the i-th data chunk, or starts a new fetch if there
-// is none.
-func (r *Reader) findOrStartFetch(i int64) *chunkFetch {
-	if f := r.findFetch(i); f != nil {
-		return f
+// newFetch returns a fetch of the i-th data chunk. Close waits until it has been loaded.
+func (r *Reader) newFetch(i int64) *chunkFetch {
+	r.fetchGroup.Add(1)
+	return &chunkFetch{chunkIndex: i, done: make(chan struct{}), refCount: 1}
+}
+
+// load loads the chunk of a fetch, or waits for the goroutine that is doing so.
+func (r *Reader) load(f *chunkFetch) {
+	if f.isStarted.Swap(true) {
+		<-f.done
+		return
 	}
-	f := &chunkFetch{chunkIndex: i, done: make(chan struct{}), refCount: 1}
-	r.fetchGroup.Go(func() {
-		defer close(f.done)
-		defer r.unref(f)
-		f.data, f.err = r.loadChunk(i)
-	})
-	return f
+	defer r.fetchGroup.Done()
+	defer close(f.done)
+	defer r.unref(f)
+	began := time.Now()
+	f.data, f.err = r.loadChunk(f.chunkIndex)
+	r.loadsAreFast.Store(time.Since(began) < maxFastLoadTime)
 }
 
 // findFetch returns the cached fetch of the i-th data chunk. It returns nil if there is none or if
