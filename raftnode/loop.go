@@ -219,8 +219,8 @@ func (l *raftLoop) checkLogHealth() {
 
 func (l *raftLoop) flushReplicasAndExpireSnapshots() {
 	for _, g := range l.groups {
-		if !g.isAsleep || g.localReplica.hasUnflushedEntries() { // do not wake the appliers of idle shards
-			g.localReplica.scheduleFlush()
+		if !g.isAsleep || g.localReplica.hasUnsavedEntries() || g.localReplica.flushFailed.Load() { // do not wake the appliers of idle shards
+			g.localReplica.scheduleSave()
 		}
 		g.checkSnapshotsInFlight()
 		g.localReplica.expireSnapshots(len(g.snapshotsInFlight) > 0)

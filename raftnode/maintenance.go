@@ -110,13 +110,17 @@ func (u *maintenanceRunner) chunkUsage(ctx context.Context) (chunks int, bytes i
 // cut, a disk may lack data that it had acknowledged. Without this check, the box would count as
 // having a copy of such a chunk until something reads it.
 func (u *maintenanceRunner) verifyRecentChunks(ctx context.Context) error {
-	bad := 0
+	bad, accesses := 0, u.cfg.ChunkStore.AccessCount()
 	// mutant: do not verify recently written chunks after a restart
 	for _, h := range u.cfg.ChunkStore.LastWrittenBeforeOpen(ctx, recentChunkWindow) {
 		if _, err := u.cfg.ChunkStore.Verify(h); errors.Is(err, chunk.ErrDamaged) {
 			bad++ // the runChunkRepair task repairs the corrupt chunk
 		}
-		if !sleepCtx(ctx, recentChunkVerifyDelay) {
+		delay := recentChunkVerifyDelay
+		if n := u.cfg.ChunkStore.AccessCount(); n != accesses {
+			delay, accesses = busyChunkVerifyDelay, n
+		}
+		if !sleepCtx(ctx, delay) {
 			return nil
 		}
 	}

@@ -28,9 +28,10 @@ type replica struct {
 	loop *raftLoop
 
 	publishedRaftStatus atomic.Pointer[publishedStatus]
-	applyQueue          *workQueue // work for the applier
-	flushFailed         bool       // the last flush failed; owned by the applier
-	lastFlushTime       time.Time  // when the last flush completed; owned by the applier
+	applyQueue          *workQueue  // work for the applier
+	flushFailed         atomic.Bool // the last flush failed
+	lastSaveTime        time.Time   // time of the last flush or append to the redo log; owned by the applier
+	flushCreditSince    time.Time   // see spendFlushCredit; owned by the applier
 	missingChunks       *missingChunks
 	catalogInfo         catalogInfo
 	retainedUsage       retainedUsageCache
@@ -233,7 +234,7 @@ func (r *replica) applyEntries(m *pb.Message) {
 		}
 	})
 	r.notifyChanged()
-	if r.StateStore.PendingKeyCount() > flushBatchKeys*4 {
+	if r.StateStore.Pending().UnsavedKeys > bulkWriteKeys {
 		r.flushNow()
 	}
 }
@@ -247,40 +248,18 @@ func (r *replica) applyEntry(e *pb.Entry) (*pb.ConfChangeV2, error) {
 	return cc, err
 }
 
-// scheduleFlush makes the applier flush the state, unless the flush can be deferred.
-func (r *replica) scheduleFlush() {
-	r.applyQueue.put(func() {
-		if !r.canDeferFlush() {
-			r.flushNow()
-		}
-	})
-}
-
-// canDeferFlush reports whether writing the replica's state to disk can be deferred to reduce SD
-// card wear. A flush writes about as many pages for one entry as for hundreds. Deferring is safe
-// because the applied entries are in the Raft log. They would be lost only if that log got
-// corrupted and no other house had them.
-func (r *replica) canDeferFlush() bool {
-	return time.Since(r.lastFlushTime) < maxFlushDeferral && r.Shard != ident.CircleShard && !r.IsSoleVoter() && !r.isPartitioned() &&
-		r.AppliedIndex() < r.StateStore.DurableIndex()+r.core.cfg.LogCompactionThreshold
-}
-
-// hasUnflushedEntries reports whether the state file lacks entries that have been applied.
-func (r *replica) hasUnflushedEntries() bool { return r.StateStore.DurableIndex() != r.AppliedIndex() }
-
 // flushNow makes the applied entries durable in the state, and then compacts the log.
 func (r *replica) flushNow() {
-	if r.failure() != nil || !r.hasUnflushedEntries() {
+	if r.failure() != nil || r.StateStore.DurableIndex() == r.AppliedIndex() && !r.flushFailed.Load() {
 		return
 	}
 	if err := r.StateStore.Flush(); err != nil {
-		r.flushFailed = true
+		r.flushFailed.Store(true)
 		r.core.healthTracker.setError(r.Shard, err)
 		return
 	}
-	r.lastFlushTime = time.Now()
-	if r.flushFailed { // there is free space again
-		r.flushFailed = false
+	r.lastSaveTime = time.Now()
+	if r.flushFailed.Swap(false) { // there is free space again
 		r.core.healthTracker.setError(r.Shard, nil)
 	}
 	if r.Shard == ident.CircleShard && r.isBackupDue() {

@@ -23,12 +23,13 @@ const (
 // runStateBackups keeps the backup copies up to date, one at a time.
 func (u *maintenanceRunner) runStateBackups(ctx context.Context) {
 	check := func() (behind bool) {
+		u.flushFullRedoLogs()
 		for _, rep := range u.replicas.all() {
 			if rep.isBackupDue() && ctx.Err() == nil {
 				rep.writeStateBackup()
 				rep.applyQueue.put(rep.compactLog)
 			}
-			behind = behind || rep.currentPhase() == phaseRunning && rep.StateStore.BackupAppliedIndex() != rep.AppliedIndex()
+			behind = behind || rep.currentPhase() == phaseRunning && (rep.hasUnsavedEntries() || rep.StateStore.BackupAppliedIndex() != rep.StateStore.DurableIndex())
 		}
 		return behind
 	}

@@ -35,8 +35,6 @@ const (
 // Intervals and limits for the background maintenance of replicas.
 const (
 	stateFlushInterval         = 3 * time.Second
-	maxFlushDeferral           = 3 * time.Minute // how long flushing a space's applied state to disk may be put off while other houses have its log entries
-	flushBatchKeys             = 500
 	startupStateVerifyDelay    = 10 * time.Minute // delay before a large state file, which startup does not verify in full, is verified
 	snapshotMaxAge             = 2 * time.Minute  // how long a snapshot is reused before a new one is made
 	snapshotStartTimeout       = 4 * time.Second  // how long the leader waits for a follower to report that it is downloading a snapshot before it treats the snapshot message as lost
@@ -58,8 +56,9 @@ const (
 
 // Limits and delays for verifying and replicating chunks.
 const (
-	recentChunkWindow          = 2 * time.Minute       // at startup, the chunks written within this time before the box stopped are checked for corruption
-	recentChunkVerifyDelay     = 20 * time.Millisecond // pause between verifying two recently written chunks, because users need the disk too
+	recentChunkWindow          = 2 * time.Minute        // at startup, the chunks written within this time before the box stopped are checked for corruption
+	recentChunkVerifyDelay     = 20 * time.Millisecond  // pause between verifying two recently written chunks, because users need the disk too
+	busyChunkVerifyDelay       = 200 * time.Millisecond // the same while users are reading or writing chunks
 	slowRetryDelay             = 5 * time.Second
 	chunkFetchBatchSize        = 256              // chunks per request
 	maxVoterRemovalScanEntries = 1024             // a voter is not removed while the chunks of more log entries than this would have to be checked first

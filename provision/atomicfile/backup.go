@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"redhen/provision/statedir"
 )
@@ -37,6 +38,34 @@ func WriteWithBackup(path string, content []byte) error {
 	}
 	_ = writeBackup(path, content) // the main file is already safe, and readers ignore a partial backup
 	return nil
+}
+
+// OverwriteWithBackup is like [WriteWithBackup] for a file that changes often and is read only with
+// [ReadVerified]. If the size stays the same, it overwrites both copies in place, which writes a
+// tenth of what the file system's journal needs for new files. A power cut may leave the file
+// without a valid backup, as with WriteWithBackup.
+func OverwriteWithBackup(path string, content []byte) error {
+	sum := sha256.Sum256(content)
+	backup := append(sum[:], content...)
+	// The backup is invalidated first, or else a power cut would look like damage to the file.
+	if overwrite(backupPath(path), make([]byte, len(backup))) && overwrite(path, content) && overwrite(backupPath(path), backup) {
+		return nil
+	}
+	return WriteWithBackup(path, content)
+}
+
+// overwrite durably replaces the content of a file that has the same size, and reports success.
+func overwrite(path string, content []byte) bool {
+	f, err := os.OpenFile(path, os.O_WRONLY|syscall.O_DSYNC, 0)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	if info, err := f.Stat(); err != nil || info.Size() != int64(len(content)) {
+		return false
+	}
+	_, err = f.Write(content)
+	return err == nil
 }
 
 // ReadWithBackup is like [Read] for a state file. It returns the content of the backup copy if that

@@ -67,3 +67,22 @@ func TestRepairStateFiles_RestoresLostFileButNotRemovedFile(t *testing.T) {
 		t.Errorf("mended %q, %v; want the tickets", repaired, err)
 	}
 }
+
+func TestOverwriteWithBackup_CreatesFilesOnlyIfTheSizeChanges(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "counts")
+	var last os.FileInfo
+	for _, step := range []struct {
+		content     string
+		wantInPlace bool
+	}{{"one", false}, {"two", true}, {"three", false}, {"six", false}, {"ten", true}} {
+		must(t, atomicfile.OverwriteWithBackup(path, []byte(step.content)))
+		info, err := os.Stat(path)
+		must(t, err)
+		plain, _ := os.ReadFile(path)
+		verified, _ := atomicfile.ReadVerified(path, 100)
+		if inPlace := os.SameFile(last, info); inPlace != step.wantInPlace || string(plain) != step.content || string(verified) != step.content {
+			t.Errorf("%+v: the copies have %q and %q; in place: %v", step, plain, verified, inPlace)
+		}
+		last = info
+	}
+}

@@ -69,6 +69,7 @@ func FileKinds() []FileKind {
 		{Name: "used", PathPattern: shard + SuffixHighestRetiredReplicaID, Description: "the highest replica number that the box gave up", BackupPolicy: BackedUpRemovable},
 		{Name: "numberless", PathPattern: ShardsDir + "/" + ReplicaIDsLostFile, Description: "says that the box has lost its notes of used numbers"},
 		{Name: "second", PathPattern: state + SuffixStateBackup, Description: "the second copy of a state, a little behind it"},
+		{Name: "redo", PathPattern: state + SuffixRedoLog, Description: "the latest changes to a busy state"},
 		{Name: "loss", PathPattern: shard + SuffixLossReport, Description: "what was lost with a state that was restored in part"},
 		{Name: "lost", PathPattern: state + SuffixLogLost, Description: "says that a replica's votes are lost"},
 		{Name: "reset", PathPattern: state + SuffixLogReset, Description: "the index at which a replica's log is about to begin anew"},

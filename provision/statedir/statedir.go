@@ -138,6 +138,7 @@ const (
 
 	// These suffixes are appended to the name of a replica's state file.
 	SuffixStateBackup      = ".second"
+	SuffixRedoLog          = ".redo"
 	SuffixLogLost          = ".lost"
 	SuffixLogReset         = ".reset"
 	SuffixRebuiltState     = ".rebuilt"

@@ -41,6 +41,7 @@ func leftoverRecipes() map[string]leftoverRecipe {
 		"branch aside":  {sourceKind: "state", pathTemplate: "{stem}" + statedir.SuffixBranch + quarantineSuffix},
 		"branch":        {sourceKind: "state", pathTemplate: "{stem}" + statedir.SuffixBranch},
 		"snapshot":      {sourceKind: "state", pathTemplate: "{file}" + statedir.SuffixSnapshot + "1"},
+		"redo":          {sourceKind: "state", pathTemplate: "{file}" + statedir.SuffixRedoLog, content: "the changes to an earlier state"},
 		"received":      {sourceKind: "state", pathTemplate: "{file}" + statedir.SuffixReceivedSnapshot + "1"},
 		"rebuilt":       {sourceKind: "state", pathTemplate: "{file}" + statedir.SuffixRebuiltState},
 		"theirs":        {sourceKind: "state", pathTemplate: "{shard}" + statedir.SuffixPeerState},

@@ -53,5 +53,5 @@ func (t *Tracker) Save(path string, boxes []ident.BoxID) error {
 	if watermarks == nil {
 		return nil
 	}
-	return atomicfile.WriteWithBackup(path, wire.MustMarshal(watermarks))
+	return atomicfile.OverwriteWithBackup(path, wire.MustMarshal(watermarks))
 }

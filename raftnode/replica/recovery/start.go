@@ -196,12 +196,18 @@ func (b startup) removeSupersededReplicas() error {
 }
 
 // removeSupersededBackups removes the backup copies of replicas that have been replaced by another
-// replica.
+// replica, and the redo logs of replicas that are gone.
 func (b startup) removeSupersededBackups() error {
 	backups, err := b.FindReplicas(statedir.SuffixDB + statedir.SuffixStateBackup)
 	for _, f := range backups {
 		if id := b.openedReplicas[f.Shard]; id != 0 && id != f.ID {
 			err = errors.Join(err, atomicfile.Remove(f.StatePath+statedir.SuffixStateBackup))
+		}
+	}
+	logs, _ := b.FindReplicas(statedir.SuffixDB + statedir.SuffixRedoLog) // the directory was readable a moment ago
+	for _, f := range logs {
+		if b.openedReplicas[f.Shard] != f.ID {
+			err = errors.Join(err, atomicfile.Remove(f.StatePath+statedir.SuffixRedoLog))
 		}
 	}
 	return err

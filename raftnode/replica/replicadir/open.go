@@ -152,10 +152,13 @@ func (r *replicaOpener) reconcileLog() error {
 			r.IsLogLost = true
 			return nil
 		}
+		if err := r.StateStore.Flush(); err != nil { // the new log cannot replace the redo log
+			return err
+		}
 		if err := r.resetLog(index, term, r.Membership().RaftConf); err != nil {
 			return err
 		}
 	}
-	r.RaftLog.RaiseCommitIndex(r.StateStore.DurableIndex())
+	r.RaftLog.RaiseCommitIndex(index)
 	return r.FinishLogReset()
 }

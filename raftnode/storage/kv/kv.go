@@ -5,9 +5,9 @@
 //
 // bbolt writes the file, but this package reads it with its own reader, which validates each page.
 //
-// The store keeps no history and has no notion of tables. It syncs only when it is flushed, for
-// example by [Store.Flush], [Store.WriteSnapshot] or [Store.Close]. After a crash, entries that
-// were applied but not flushed are replayed from the raft log.
+// The store keeps no history and has no notion of tables. It syncs only in [Store.AppendRedo] and
+// when it is flushed, for example by [Store.Flush], [Store.WriteSnapshot] or [Store.Close]. After a
+// crash, the entries that were applied since are replayed from the raft log.
 package kv
 
 import (

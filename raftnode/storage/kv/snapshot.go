@@ -242,7 +242,7 @@ func (s *Store) Replace(path string) error {
 	if err := verifyAndSyncFile(path); err != nil {
 		return fmt.Errorf("replace state file: %w", err)
 	}
-	if err := s.removeBackup(); err != nil { // the old backup must not be mistaken for a backup of the new file
+	if err := errors.Join(s.removeBackup(), atomicfile.Remove(s.redoPath())); err != nil { // neither may be mistaken for that of the new file
 		return fmt.Errorf("replace state file: %w", err)
 	}
 	closeErr := s.closeFiles() // an error here is reported only if the rename fails too

@@ -33,6 +33,10 @@ const minMmapSize = 256 << 20
 // fileGrowthStepBytes is the number of bytes by which a file grows at a time.
 const fileGrowthStepBytes = 1 << 20
 
+// minLargeFlushKeys is the number of changed keys from which a flush adds long runs of new pages. It
+// fills them as far as a B-tree is filled on average, instead of by half.
+const minLargeFlushKeys = 8000
+
 // Store is one open state file. All methods are safe for concurrent use. Calls of [Store.Apply] are
 // serialized, and so are calls of [Store.Flush]. One of each can run concurrently with any number
 // of [Store.View] calls.
@@ -56,10 +60,14 @@ type Store struct {
 	flushMu       sync.Mutex    // serializes flushes; acquired before mu
 	checksumSum   uint64        // sum of the checksums of the records in the file; guarded by flushMu
 	backupBacklog backupBacklog // guarded by flushMu
+	redo          redoLog       // guarded by flushMu
 
 	mu              sync.Mutex   // guards the fields below
 	pendingChanges  *changeSet   // applied, but not yet being flushed
 	flushingChanges *changeSet   // being written by Flush; nil otherwise
+	unsavedChanges  *changeSet   // the pending changes that the redo log lacks
+	pendingBytes    int          // see [Pending]
+	savedIndex      uint64       // see [Pending]
 	appliedPosition raftPosition // invariant: appliedPosition >= durablePosition
 	durablePosition raftPosition
 	fatalErr        error // if set, all applies and flushes fail with this error
@@ -115,6 +123,7 @@ func (s *Store) open(lazy bool) error {
 	s.checksumSumHistory.reset(at.index, sum)
 	s.db, s.appliedPosition, s.durablePosition = db, at, at
 	s.file, s.checksumSum, s.backupBacklog = file, sum, newBackupBacklog(at, sum)
+	s.loadRedoLog()
 	return nil
 }
 
@@ -234,8 +243,8 @@ func (s *Store) AppliedPosition() (index, term uint64) {
 	return s.appliedPosition.index, s.appliedPosition.term
 }
 
-// DurableIndex returns the index of the last entry whose effects are on disk. The raft log may be
-// compacted up to this index.
+// DurableIndex returns the index of the last entry whose effects are in the file. The raft log may
+// be compacted up to this index.
 func (s *Store) DurableIndex() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -280,6 +289,8 @@ func (s *Store) apply(index, term uint64, fn func(Writer) error) error {
 	}
 	written.changes.Scan(func(k string, v []byte) bool {
 		s.pendingChanges.Set(k, v)
+		s.unsavedChanges.Set(k, v)
+		s.pendingBytes += len(k) + len(v)
 		return true
 	})
 	s.appliedPosition = raftPosition{index, term}
@@ -391,6 +402,7 @@ func (s *Store) flushLocked() error {
 	if err = s.update(func(tx *bolt.Tx) error { return writeChanges(tx, s.flushingChanges, at, &sum) }); err == nil {
 		s.checksumSum = sum
 		s.backupBacklog.add(s.flushingChanges)
+		os.Remove(s.redoPath()) // a redo log that remains does not match the file, and is ignored
 	}
 	if isDiskFull(err) {
 		err = fmt.Errorf("%w: %v", ErrDiskFull, err)
@@ -410,6 +422,7 @@ func (s *Store) beginFlush() (raftPosition, error) {
 		return raftPosition{}, nil
 	}
 	s.flushingChanges, s.pendingChanges = s.pendingChanges, new(changeSet)
+	s.unsavedChanges, s.pendingBytes = new(changeSet), 0
 	return s.appliedPosition, nil
 }
 
@@ -422,13 +435,14 @@ func (s *Store) finishFlush(at raftPosition, err error) error {
 	s.flushingChanges = nil
 	if err == nil {
 		s.durablePosition = at
+		s.startRedoLog()
 		return nil
 	}
 	s.pendingChanges.Scan(func(k string, v []byte) bool {
 		inFlight.Set(k, v)
 		return true
 	})
-	s.pendingChanges = inFlight
+	s.pendingChanges, s.unsavedChanges = inFlight, inFlight.Copy()
 	err = fmt.Errorf("flush state file: %w", err)
 	if !errors.Is(err, ErrDiskFull) {
 		s.fatalErr = err
@@ -441,6 +455,9 @@ func (s *Store) finishFlush(at raftPosition, err error) error {
 func writeChanges(tx *bolt.Tx, c *changeSet, at raftPosition, sum *uint64) (err error) {
 	before, seen := newFileReader(tx), map[uint64]bool{}
 	data := tx.Bucket(dataBucket)
+	if c.Len() >= minLargeFlushKeys {
+		data.FillPercent = 0.7
+	}
 	c.Scan(func(k string, v []byte) bool {
 		key := []byte(k)
 		if old := before.verifyBeforeWrite(key, v == nil, seen); old != nil {
