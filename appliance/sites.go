@@ -34,7 +34,8 @@ func (a *Appliance) sitesFeature() feature {
 // newSiteGate creates the access control gate in front of the hosted sites.
 func (a *Appliance) newSiteGate(renderer *render.Renderer) *access.Gate {
 	houses := func() int { return len(a.circle.Roster().ActiveHouses()) }
-	server := webxdc.New(webxdc.Config{SiteOpener: a.Sites(), HouseCount: houses, ThumbnailGenerator: a.frontendServices.thumbnailGenerator, Now: a.localTime}, renderer)
+	app := webxdc.New(webxdc.Config{SiteOpener: a.Sites(), HouseCount: houses, ThumbnailGenerator: a.frontendServices.thumbnailGenerator, Now: a.localTime}, renderer)
+	server := a.frontendServices.draftPreparer.WrapSiteServer(a.Sites(), app)
 	return access.New(access.Config{
 		Sites: a.Sites().WithServices(), SiteServer: a.gateway.VisitorBandwidthShaper.WrapSiteServer(a.serviceHost.WrapSiteServer(server)), TicketIssuer: a.authenticator, ShareLinks: a.shareLinks, LanguagePrefs: a.languagePrefs, Logger: a.log,
 		IsCircleHost: func(host string) bool { return a.webServer.IsOwnHost(host) }, CircleHosts: a.gateway.DomainManager.HostNames, SiteForHost: a.gateway.SiteHosts.SiteNameForHost, SiteHosts: a.gateway.SiteHosts.HostsForSite,

@@ -18,10 +18,21 @@ import (
 )
 
 // Publisher stages, publishes and reverts the pages of one site on behalf of one editor.
-type Publisher struct{ fs *space.FS }
+type Publisher struct {
+	fs *space.FS
+	// pause, if it is not nil, makes the copying of folders and files wait while it holds a value.
+	pause chan struct{}
+}
+
+func (d Publisher) waitWhilePaused() {
+	if d.pause != nil {
+		d.pause <- struct{}{}
+		<-d.pause
+	}
+}
 
 // NewPublisher returns a Publisher that works on an editor's view of a site.
-func NewPublisher(fs *space.FS) Publisher { return Publisher{fs} }
+func NewPublisher(fs *space.FS) Publisher { return Publisher{fs: fs} }
 
 // State describes the published content and the draft of a site.
 type State struct {
@@ -45,6 +56,8 @@ type State struct {
 	// HasDraft reports that a draft exists. DraftDiffers reports that the draft differs from the
 	// published files.
 	HasDraft, DraftDiffers bool
+	// DraftIsPartial reports that the draft still lacks the unchanged files.
+	DraftIsPartial bool
 	// SourceFolder is the folder from which the site was created, or nil if it was not created from a
 	// folder.
 	SourceFolder *SourceFolder
@@ -106,37 +119,55 @@ func (d Publisher) State(ctx context.Context) (State, error) {
 	if err != nil {
 		return s, err
 	}
+	_, s.DraftIsPartial = b[partialMarker]
 	same, err := d.treesEqual(ctx, next, public, b)
 	s.DraftDiffers = !same
 	return s, err
 }
 
-// BeginDraft creates a draft as a copy of the published files, unless a draft already exists.
+// BeginDraft creates a draft as a copy of the published files, or completes a partial draft. It
+// does nothing if the site has any other draft.
 func (d Publisher) BeginDraft(ctx context.Context) error {
 	ctx = site.WithStagingAccess(ctx)
-	if _, err := d.fs.Stat(ctx, site.DraftDir); !errors.Is(err, space.ErrNotFound) {
+	if needed, err := d.needsCopy(ctx); !needed {
 		return err
 	}
 	public, err := d.readTree(ctx, site.PublicDir)
 	if err != nil {
 		return err
 	}
-	return d.withDraftCopy(ctx, public, func(staged space.Info) error { return d.installDraft(ctx, staged) })
+	return d.withDraftCopy(ctx, public, func(staged folderTree) error { return d.installDraft(ctx, staged, public) })
+}
+
+// needsCopy reports whether the site has no draft or a partial one.
+func (d Publisher) needsCopy(ctx context.Context) (bool, error) {
+	if _, err := d.fs.Stat(ctx, site.DraftDir); err != nil {
+		return errors.Is(err, space.ErrNotFound), err
+	}
+	_, base := d.readPartialDraft(ctx)
+	return base != nil, nil
 }
 
 // withDraftCopy is like withStagedFolder for a copy of the published files with its merge base.
-func (d Publisher) withDraftCopy(ctx context.Context, public folderTree, use func(staged space.Info) error) error {
+func (d Publisher) withDraftCopy(ctx context.Context, public folderTree, use func(staged folderTree) error) error {
 	return d.withStagedFolder(ctx, d.planCopy(public), func(staged folderTree) error {
 		if err := d.saveMergeBase(ctx, staged, public, true); err != nil {
 			return err
 		}
-		return use(staged.rootInfo)
+		return use(staged)
 	})
 }
 
-// installDraft makes a staging folder the draft, unless a draft exists.
-func (d Publisher) installDraft(ctx context.Context, staged space.Info) error {
-	_, err := d.fs.Move(ctx, staged.Path, site.DraftDir, space.MoveOptions{})
+// installDraft makes staged, a copy of public, the draft. If a draft exists, it uses the copy only
+// to complete a partial one.
+func (d Publisher) installDraft(ctx context.Context, staged, public folderTree) error {
+	a, err := d.fs.Move(ctx, staged.path, site.DraftDir, space.MoveOptions{})
+	if err == nil && a.IsConflictCopy {
+		staged.path = a.Info.Path
+	}
+	if draft, base := d.readPartialDraft(ctx); base != nil {
+		return d.fillPartialDraft(ctx, draft, base, staged, public)
+	}
 	return ignoreError(err, space.ErrExists) // another editor created a draft concurrently; all editors share it
 }
 

@@ -39,7 +39,11 @@ func (d Publisher) saveMergeBase(ctx context.Context, staged, public folderTree,
 		}
 		b[name] = versions
 	}
-	_, err := d.fs.Put(ctx, mergeBasePath(staged.rootInfo), bytes.NewReader(marshalJSON(b)), space.PutOptions{})
+	return d.writeMergeBase(ctx, staged.rootInfo, b)
+}
+
+func (d Publisher) writeMergeBase(ctx context.Context, draft space.Info, b mergeBase) error {
+	_, err := d.fs.Put(ctx, mergeBasePath(draft), bytes.NewReader(marshalJSON(b)), space.PutOptions{})
 	return err
 }
 

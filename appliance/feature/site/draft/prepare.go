@@ -3,9 +3,9 @@ package draft
 import (
 	"bytes"
 	"context"
-	"errors"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"redhen/appliance/feature/site"
@@ -42,6 +42,10 @@ type preparedCopy struct {
 	outdated  chan struct{} // closed when a request for a newer version has replaced this one
 	install   chan struct{} // receives a value if the copy is to become the draft
 	done      chan struct{} // closed when the copy has become the draft or has been given up
+
+	public  folderTree    // the files that are copied; set when started is closed
+	started chan struct{} // closed when the site has turned out to be large
+	isReady atomic.Bool   // all files have been copied
 }
 
 // NewPreparer returns a Preparer. [Preparer.Run] must be running while the Preparer is used.
@@ -76,7 +80,7 @@ func (p *Preparer) forget(c *preparedCopy) {
 }
 
 // Prepare starts to copy the published files of a site in the background, unless the site has a
-// draft or an up-to-date copy.
+// complete draft or an up-to-date copy.
 func (p *Preparer) Prepare(ctx context.Context, d Publisher) {
 	public, ok := d.draftSource(ctx)
 	if p == nil || !ok {
@@ -88,7 +92,11 @@ func (p *Preparer) Prepare(ctx context.Context, d Publisher) {
 	if old.isCopyOf(public) || old == nil && len(p.copies) >= maxPreparedSites {
 		return
 	}
-	c := &preparedCopy{d, public, make(chan struct{}), make(chan struct{}, 1), make(chan struct{})}
+	d.pause = make(chan struct{}, 1)
+	c := &preparedCopy{
+		publisher: d, source: public, outdated: make(chan struct{}), install: make(chan struct{}, 1), done: make(chan struct{}),
+		started: make(chan struct{}),
+	}
 	select {
 	case p.queue <- c:
 		if p.copies[d.fs.Identity()] = c; old != nil {
@@ -102,10 +110,7 @@ func (p *Preparer) Prepare(ctx context.Context, d Publisher) {
 // not changed since. It waits for a copy that is still being made.
 func (p *Preparer) BeginDraft(ctx context.Context, d Publisher) error {
 	if c := p.findCopy(ctx, d); c != nil {
-		select {
-		case c.install <- struct{}{}:
-		default: // a concurrent save has already asked for it
-		}
+		c.requestInstall()
 		select {
 		case <-c.done:
 		case <-ctx.Done():
@@ -113,6 +118,13 @@ func (p *Preparer) BeginDraft(ctx context.Context, d Publisher) error {
 		}
 	}
 	return d.BeginDraft(ctx)
+}
+
+func (c *preparedCopy) requestInstall() {
+	select {
+	case c.install <- struct{}{}:
+	default: // a concurrent save has already asked for it
+	}
 }
 
 // findCopy returns the copy from which a site's draft can be created, or nil.
@@ -129,10 +141,10 @@ func (p *Preparer) findCopy(ctx context.Context, d Publisher) *preparedCopy {
 	return nil
 }
 
-// draftSource returns the published folder if the site has no draft, and if the folder has a digest
-// that reveals later changes.
+// draftSource returns the published folder if the site needs a copy of it, and if the folder has a
+// digest that reveals later changes.
 func (d Publisher) draftSource(ctx context.Context) (public space.Info, ok bool) {
-	if _, err := d.fs.Stat(ctx, site.DraftDir); !errors.Is(err, space.ErrNotFound) {
+	if needed, _ := d.needsCopy(ctx); !needed {
 		return public, false
 	}
 	public, err := d.fs.Stat(ctx, site.PublicDir)
@@ -157,15 +169,21 @@ func (c *preparedCopy) run(ctx context.Context) error {
 	if err != nil || len(public.files) <= maxUnpreparedFiles {
 		return err
 	}
-	return d.withDraftCopy(ctx, public, func(staged space.Info) error {
+	c.public = public
+	close(c.started)
+	return d.withDraftCopy(ctx, public, func(staged folderTree) error {
+		c.isReady.Store(true)
+		if _, base := d.readPartialDraft(ctx); base != nil {
+			c.requestInstall()
+		}
 		// A copy that was made during a change may mix two versions, even if the change is undone.
 		if current, ok := d.draftSource(ctx); !ok || !c.isCopyOf(current) {
 			return nil
 		}
 		select {
 		case <-c.install:
-			if current, err := d.fs.Stat(ctx, staged.Path); err == nil && isSameFolderVersion(current, staged) {
-				return d.installDraft(ctx, staged)
+			if current, err := d.fs.Stat(ctx, staged.path); err == nil && isSameFolderVersion(current, staged.rootInfo) {
+				return d.installDraft(ctx, staged, public)
 			}
 		case <-c.outdated:
 		case <-ctx.Done():

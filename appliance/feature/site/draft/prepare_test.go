@@ -33,9 +33,10 @@ func (s *remoteStore) Write(ctx context.Context, author ident.AccountID, op cata
 // preparedSite is a published site whose editor has just been opened.
 type preparedSite struct {
 	testEditor
-	preparer *draft.Preparer
-	store    *remoteStore
-	files    siteFiles
+	preparer     *draft.Preparer
+	store        *remoteStore
+	files        siteFiles
+	stopPreparer func() // as if the box had stopped
 }
 
 func withPreparedSite(t *testing.T, fileCount int, test func(*testing.T, preparedSite)) {
@@ -47,7 +48,9 @@ func withPreparedSite(t *testing.T, fileCount int, test func(*testing.T, prepare
 		}
 		s.mustResult(s.PublishSource(s.ctx, s.files.source()))
 		var running sync.WaitGroup
-		running.Go(func() { s.preparer.Run(s.ctx) })
+		ctx, cancel := context.WithCancel(s.ctx)
+		running.Go(func() { s.preparer.Run(ctx) })
+		s.stopPreparer = func() { cancel(); running.Wait() }
 		t.Cleanup(running.Wait)
 		s.store.writes.Store(0)
 		s.preparer.Prepare(s.ctx, s.Publisher)

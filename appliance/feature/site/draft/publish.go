@@ -17,6 +17,11 @@ const maxConflictAttempts = 8
 // the publish form was submitted twice and sets Result.Unchanged.
 func (d Publisher) Publish(ctx context.Context) (r Result, err error) {
 	ctx = site.WithPublishing(ctx)
+	if _, base := d.readPartialDraft(ctx); base != nil {
+		if err := d.BeginDraft(ctx); err != nil {
+			return r, err
+		}
+	}
 	next, err := d.readTree(ctx, site.DraftDir)
 	if err != nil {
 		return r, err

@@ -126,6 +126,7 @@ func (d Publisher) planCopy(t folderTree) folderPlan {
 	p := folderPlan{dirs: t.dirs, sourceFolderJSON: t.rootInfo.Props[sourceFolderProp], serveUnderscore: t.servesUnderscore()}
 	for _, name := range t.sortedNames() {
 		p.files = append(p.files, plannedFile{name: name, writeTo: func(ctx context.Context, to string) error {
+			d.waitWhilePaused()
 			_, err := d.fs.Copy(ctx, t.fullPath(name), to, space.CopyOptions{})
 			return ignoreError(err, space.ErrNotFound) // the file was deleted in the meantime
 		}})

@@ -144,6 +144,7 @@ func (d Publisher) createFolders(ctx context.Context, top string, dirs []string)
 	}
 	for depth := range len(levels) {
 		err := forEachConcurrently(ctx, levels[depth], func(ctx context.Context, dir string) error {
+			d.waitWhilePaused()
 			_, err := d.fs.Mkdir(ctx, path.Join(top, dir), space.WriteOptions{})
 			return ignoreError(err, space.ErrExists)
 		})

@@ -214,7 +214,7 @@ func (s *siteRequest) saveToDraft(file string, f *page.Form, b editFormData, p *
 		keepEditing = true
 		b.Text, n = s.addImage(p, file, b.Text)
 	}
-	a, err := s.writeTextFile(file, b.Text, b.BaseFingerprint)
+	a, err := s.writeTextFile(file, b.Text, b.BaseFingerprint, !keepEditing && cmp.Or(f.Get("what"), "save") == "save")
 	if c, isConflict := errors.AsType[*editConflictError](err); isConflict {
 		f.Error, b.HasConflict, b.ConflictingText, b.BaseFingerprint = s.Translate("sites.clash"), true, c.current.content, c.current.contentFingerprint()
 		return s.renderEditForm(f, b)

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"redhen/appliance/feature/site"
+	"redhen/appliance/feature/site/draft"
 	"redhen/appliance/feature/thumbnail"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
@@ -38,8 +39,11 @@ type fileListData struct {
 type fileEntry struct{ Path, Name, Detail, URL, Kind, ThumbnailURL, RemoveURL string }
 
 // draftOrPublishedRoot returns the folder that editors work on: the draft, or the published folder if there
-// is no draft.
+// is no draft. It waits until a partial draft is complete.
 func (s *siteRequest) draftOrPublishedRoot(ctx context.Context) (string, error) {
+	if err := s.DraftPreparer.CompleteDraft(ctx, s.draftPublisher); err != nil {
+		return site.DraftDir, err
+	}
 	_, err := s.spaceFS.Stat(ctx, site.DraftDir)
 	if errors.Is(err, space.ErrNotFound) {
 		return site.PublicDir, nil
@@ -49,15 +53,15 @@ func (s *siteRequest) draftOrPublishedRoot(ctx context.Context) (string, error) 
 
 func (s *siteRequest) handleFileList() error {
 	ctx := s.R.Context()
+	root, err := s.draftOrPublishedRoot(ctx)
+	if err != nil {
+		return err
+	}
 	state, err := s.draftPublisher.State(ctx)
 	if err != nil {
 		return err
 	}
 	s.DraftPreparer.Prepare(ctx, s.draftPublisher)
-	root := site.PublicDir
-	if state.HasDraft {
-		root = site.DraftDir
-	}
 	var all []space.Info
 	for info, err := range s.spaceFS.Find(ctx, root, catalog.FileQuery{}) {
 		if errors.Is(err, space.ErrNotFound) {
@@ -117,8 +121,11 @@ func (q *request) displayName(file string) string {
 
 // frontPageEditURL returns the target of the "Edit" button. That is the edit form for the front
 // page if the front page is Markdown. For any other site, such as an app, it is the list of pages.
-func (s *siteRequest) frontPageEditURL(ctx context.Context) string {
-	root, _ := s.draftOrPublishedRoot(ctx)
+func (s *siteRequest) frontPageEditURL(ctx context.Context, state draft.State) string {
+	root := site.PublicDir
+	if state.HasDraft && !state.DraftIsPartial {
+		root = site.DraftDir
+	}
 	list, _ := s.spaceFS.List(ctx, root) // on error, link to the list of pages, which reports it
 	frontPages := slices.DeleteFunc(list, func(info space.Info) bool { return !isFrontPage(info.Name) })
 	if len(frontPages) == 1 && isMarkdown(frontPages[0].Name) {

@@ -26,4 +26,11 @@ func checkFirstSaveCopiesNothing(c testEnv) {
 	if first, second := timeSave("first"), timeSave("second"); first > second+maxExtraTime {
 		c.t.Errorf("the first save took %v, and the second %v", first, second)
 	}
+	// A save right after opening the editor creates a partial draft, which no page may show as it is.
+	for path, want := range map[string]string{"/~large/=draft/a/b/69.txt": "text", "/site/large/pages": "69.txt"} {
+		c.ada.PostForm("/site/large", "what", "discard")
+		c.ada.PostMultipart(editURL, "base", c.ada.Get(editURL).Field("base"), "text", "at once").WantText("@count.change|n=There are unpublished")
+		c.ada.Get(path).WantStatus(200).WantText(want)
+		c.ada.Get("/~large/=draft/").WantText("at once")
+	}
 }

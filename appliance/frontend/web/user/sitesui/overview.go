@@ -85,7 +85,10 @@ func (s *siteRequest) renderOverview() error {
 
 // addDraftState fills in the fields of b that depend on the site's files.
 func (s *siteRequest) addDraftState(ctx context.Context, state draft.State, b *overviewData) {
-	b.HasUnpublishedChanges, b.LastActionWasUndo, b.PreviewURL, b.EditURL = state.DraftDiffers, state.LastChangeWasUndo, access.DraftPath(s.site.Name), s.frontPageEditURL(ctx)
+	b.HasUnpublishedChanges, b.LastActionWasUndo, b.PreviewURL, b.EditURL = state.DraftDiffers, state.LastChangeWasUndo, access.DraftPath(s.site.Name), s.frontPageEditURL(ctx, state)
+	if state.DraftIsPartial {
+		s.DraftPreparer.Prepare(ctx, s.draftPublisher) // a restart may have interrupted the copy
+	}
 	b.IsWebxdcApp = s.isWebxdcApp(ctx)
 	if b.IsWebxdcApp {
 		b.OpenURL, b.EditURL = access.IdentifyVisitorPath(s.site.Name), "" // a webxdc app gets no "Edit" button, because its content is entered in the app itself
@@ -126,6 +129,7 @@ func (s *siteRequest) sourceFolder(ctx context.Context, state draft.State) (user
 // handleOverviewAction handles the buttons of the overview page.
 func (s *siteRequest) handleOverviewAction(f *page.Form) error {
 	ctx, overviewURL := s.R.Context(), s.overviewURL()
+	_ = s.DraftPreparer.CompleteDraft(ctx, s.draftPublisher) // Publish reports the error, and the other actions work anyway
 	switch f.Get("what") {
 	case "publish":
 		return s.redirectAfterPublish(s.draftPublisher.Publish(ctx))

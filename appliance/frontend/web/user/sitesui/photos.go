@@ -114,7 +114,7 @@ func (s *siteRequest) handleAddPhoto(f *page.Form) error {
 	}
 	img, err := s.storeLibraryPhoto(f.Values["photo"])
 	if err == nil && !strings.Contains(t.content, img.sitePath) { // a form that is submitted twice adds the photo once
-		_, err = s.writeTextFile(b.File, img.insertInto(t.content, b.File, b.Line, s.Translate("sites.picture.word")), t.contentFingerprint())
+		_, err = s.writeTextFile(b.File, img.insertInto(t.content, b.File, b.Line, s.Translate("sites.picture.word")), t.contentFingerprint(), false)
 	}
 	if err != nil {
 		s.RedirectFlash(b.PickerURL, page.Flash{IsError: true, Text: s.libraryPhotoErrorText(err)})

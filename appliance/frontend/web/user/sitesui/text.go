@@ -113,7 +113,8 @@ func (*editConflictError) Error() string { return "changed by somebody else" }
 // writeTextFile writes newText to file in the website's unpublished draft, unless the file already
 // has that content. base is the fingerprint (hash) of the text that the user started editing. If
 // the file has changed since then, writeTextFile leaves it alone and returns an *editConflictError.
-func (s *siteRequest) writeTextFile(file, newText, base string) (space.WriteResult, error) {
+// allowsPartialDraft means that the next page does not need the draft's other files.
+func (s *siteRequest) writeTextFile(file, newText, base string, allowsPartialDraft bool) (space.WriteResult, error) {
 	for range 4 { // retry after creating the site's draft, or after a concurrent write
 		current, err := s.readTextFile(file)
 		switch {
@@ -123,7 +124,13 @@ func (s *siteRequest) writeTextFile(file, newText, base string) (space.WriteResu
 			return space.WriteResult{}, nil
 		case current.etag != "" && current.contentFingerprint() != base:
 			return space.WriteResult{}, &editConflictError{current}
-		case current.isPublished: // create the draft and reread, because a write with the published file's ETag would be rejected and end up in the trash
+		}
+		if allowsPartialDraft {
+			if a, saved := s.DraftPreparer.SaveInPartialDraft(s.R.Context(), s.draftPublisher, file, current.etag, []byte(current.encode(newText))); saved {
+				return a, nil
+			}
+		}
+		if current.isPublished { // create the draft and reread, because a write with the published file's ETag would be rejected and end up in the trash
 			if err := s.DraftPreparer.BeginDraft(s.R.Context(), s.draftPublisher); err != nil {
 				return space.WriteResult{}, err
 			}
