@@ -1,7 +1,7 @@
 // Bundles let many small files share one upload request and one record in the browser's storage. A
 // bundle is an unnamed upload item whose content is the concatenated content of its members.
 const maxMemberBytes = 256 << 10; // larger files are not bundled
-const bundleLimits = { members: 100, bytes: 2 << 20, letters: 30000 }; // a bundle is full once it reaches one of these; letters counts path characters
+export const bundleLimits = { members: 100, bytes: 2 << 20, letters: 30000 }; // a bundle is full once it reaches one of these; letters counts path characters
 
 const toWellFormed = (text) => text.toWellFormed?.() ?? text;
 const newBundle = () => ({ members: [], files: [], dir: [], name: "", size: 0, id: [0, 1].map(() => Math.random().toString(36).slice(2)).join("") });

@@ -6,8 +6,7 @@ const shouldUpload = (file) => file.name !== "Icon\r";
 
 // Phones may give many photos the name image.jpg and the same size and time. numberDuplicates
 // numbers such items within one selection, so that they can be told apart.
-const numberDuplicates = (items) => {
-  const seen = new Map();
+const numberDuplicates = (items, seen = new Map()) => {
   for (const item of items) {
     const identity = [...item.dir, item.name, item.size, item.modified].join("/");
     seen.set(identity, item.nth = (seen.get(identity) ?? 0) + 1);
@@ -15,8 +14,9 @@ const numberDuplicates = (items) => {
   return items;
 };
 
-export const itemsFromFiles = (files) => numberDuplicates([...files].filter(shouldUpload)
-  .map((file) => itemOf(file, (file.webkitRelativePath || file.name).split("/").slice(0, -1))));
+// itemsFromFiles returns the items for files. The parts of one selection share the map seen.
+export const itemsFromFiles = (files, seen) => numberDuplicates([...files].filter(shouldUpload)
+  .map((file) => itemOf(file, (file.webkitRelativePath || file.name).split("/").slice(0, -1))), seen);
 
 // readDirectory returns all entries of a folder. Browsers return them in batches of a hundred.
 const readDirectory = async (folder) => {

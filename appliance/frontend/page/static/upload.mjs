@@ -3,7 +3,7 @@
 // continues when the user navigates to another page (see browse.mjs and kept.mjs). Small files
 // share a request (see bundle.mjs). Without JavaScript, the same form sends all files in one request.
 import * as uploadStore from "./kept.mjs";
-import { bundleSmallFiles, expandBundles, encodeBundle, encodeUnsentMembers } from "./bundle.mjs";
+import { bundleLimits, bundleSmallFiles, expandBundles, encodeBundle, encodeUnsentMembers } from "./bundle.mjs";
 import { itemsFromFiles, itemsFromDrop } from "./chosen.mjs";
 
 let filePages; // files.mjs, which only the file pages load
@@ -240,7 +240,7 @@ const showResults = async () => {
 // Otherwise it offers a button that shows them.
 const finish = () => {
   clearTimeout(stallTimer);
-  if (pageHidden || pendingNavigations || reporting || !items.length) return; // the next page reports the results
+  if (pageHidden || pendingNavigations || reporting || !items.length || waitingParts.length) return; // the next page reports the results
   const busy = document.activeElement?.matches("input:not([type=file]), textarea, select") || document.querySelector("details.menu[open], details.mkdir[open]");
   if (form?.dataset.done === items.at(-1).done && !busy) return showResults();
   const failed = expandBundles(items).filter((member) => member.state === "failed").map((member) => member.name);
@@ -252,6 +252,7 @@ const finish = () => {
 resultsButton.addEventListener("click", showResults);
 stopButton.addEventListener("click", async () => {
   stopButton.disabled = true;
+  waitingParts.length = 0;
   const remaining = pendingItems();
   remaining.forEach((item) => { item.state = "stopped"; item.request?.abort(); });
   await Promise.allSettled(remaining.filter((item) => item.id && !item.members).map((item) => requestJSON("POST", `${uploadsURL}/${item.id}/stop`)));
@@ -277,6 +278,25 @@ const startUpload = async (list, { begin, done }) => {
     for (const item of newItems) if (!item.state) await uploadStore.saveContent(item);
   });
   startWorkers();
+};
+
+// The browser blocks the page while it asks the disk for the size of a file, which takes seconds for
+// thousands of files. startSelection therefore starts one bundle's worth at a time, so that the
+// first files are sent in the meantime. Unlike timers, messages are not slowed in a hidden tab.
+const waitingParts = []; // functions that each start a part of a selection
+const partChannel = new MessageChannel();
+const startNextPart = partChannel.port1.onmessage = () => {
+  waitingParts.shift()?.();
+  if (waitingParts.length) partChannel.port2.postMessage(null);
+  else if (!workerCount) finish(); // the last part had nothing to upload
+};
+const startWaitingParts = () => waitingParts.splice(0).forEach((start) => start());
+const startSelection = (files, destination) => {
+  const seen = new Map();
+  for (let at = 0; at < files.length; at += bundleLimits.members) {
+    waitingParts.push(() => startUpload(itemsFromFiles(files.slice(at, at + bundleLimits.members), seen), destination));
+  }
+  if (files.length) startNextPart();
 };
 
 // savePendingNames writes the names and upload IDs of unfinished items to localStorage, which is
@@ -343,6 +363,7 @@ const unsavedItems = () => pendingItems().filter((item) => !item.saved && !item.
 // waitUntilSaved waits for the pending uploads to be stored. A large video takes a while, so it
 // waits for as long as the browser makes progress and everything is expected to fit.
 const waitUntilSaved = async () => {
+  startWaitingParts();
   saving = saving.then(async () => { // finished uploads may have made room for items that were skipped
     for (const item of unsavedItems()) if (!item.state) await uploadStore.saveContent(item);
   });
@@ -388,6 +409,7 @@ addEventListener("beforeunload", (event) => {
   if (!navigationAllowed && pendingItems().length) event.preventDefault();
 });
 addEventListener("pagehide", () => {
+  startWaitingParts();
   savePendingNames();
   pageHidden = true;
   if (pendingItems().length) tabChannel?.postMessage({ left: true });
@@ -400,7 +422,7 @@ const setUpForm = () => {
   const input = form.querySelector("input[type=file]");
   const files = form.querySelector("button.files");
   form.classList.add("simple");
-  input.addEventListener("change", () => startUpload(itemsFromFiles(input.files), form.dataset));
+  input.addEventListener("change", () => startSelection([...input.files], form.dataset));
   const openPicker = (wantsFolder) => (event) => {
     event.preventDefault();
     input.webkitdirectory = wantsFolder;
