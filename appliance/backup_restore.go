@@ -10,6 +10,7 @@ import (
 	"redhen/appliance/i18n"
 	"redhen/appliance/system/backup"
 	"redhen/appliance/system/backup/format"
+	"redhen/appliance/system/backup/partner"
 	"redhen/appliance/system/backup/rebuild"
 	"redhen/provision/pair"
 	"redhen/provision/pair/ticket"
@@ -22,7 +23,7 @@ func (a *Appliance) restoreFeature() feature {
 	isGift := func() bool { s := a.firstBoot.State(); return s.IsGift && !s.HasClaimCode || s.IsGiftJoining() }
 	return feature{
 		pages:    a.pagesWithKey(&restoreui.Pages{Manager: m, Records: rebuild.Records{Vault: a.gateway.Vault}, Disks: a.usbDisks, ClaimGuard: a.claimGuard, IsGift: isGift, Rejoin: a.rejoinRestoredCircle}),
-		services: []service{{name: "restore", run: m.Run}, {name: "restored targets", run: a.replaceLostTargets}},
+		services: []service{{name: "restore", run: m.Run, outlivesRequests: true}, {name: "restored targets", run: a.replaceLostTargets}},
 	}
 }
 
@@ -36,7 +37,18 @@ func (a *Appliance) finishRestore() error {
 }
 
 func (a *Appliance) openBackupToRestore(ctx context.Context, at rebuild.Location, code format.Code, onWords func([]pair.VerificationWord)) (*rebuild.Backup, error) {
-	if at.VolumeID == "" || a.usbDisks == nil {
+	if at.Ticket != "" {
+		conn, err := a.partners.DialForRestore(ctx, at.Ticket, false, func(p partner.Pairing) { onWords(p.Words) })
+		if err != nil {
+			return nil, err
+		}
+		list, err := format.List(ctx, conn, code)
+		if err != nil {
+			conn.Close()
+			return nil, err
+		}
+		return &rebuild.Backup{Location: at, Source: conn, Snapshots: list, Close: conn.Close}, nil
+	} else if at.VolumeID == "" || a.usbDisks == nil {
 		return rebuild.OpenDir(ctx, at.Dir, code)
 	}
 	disk, err := a.usbDisks.Mount(at.VolumeID, false)

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -31,8 +32,10 @@ import (
 	"redhen/board/disk/fscrypt/fscrypttest"
 	"redhen/board/removable"
 	"redhen/provision/ident"
+	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/roster"
 	"redhen/provision/statedir"
+	"redhen/provision/testtier"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
@@ -304,6 +307,7 @@ func TestRestore_SurvivesPowerCuts(t *testing.T) {
 		b := w.AddStoppedBox("new", "", w.Net.AddMachine())
 		r, errCut := newRestoration(t, dir, b.StateDir), errors.New("power cut")
 		must(t, r.prepare(r.backup.Newest(), asKeeper("anna")))
+		r.Key = ident.Key{} // a box that starts meanwhile has a key of its own
 		for limit := int32(0); ; limit++ {
 			var reads atomic.Int32
 			_, err := r.download(faultySource{r.backup.Source, func(format.Name) error { return map[bool]error{true: errCut}[reads.Add(1) > limit] }})
@@ -330,7 +334,7 @@ func TestRestore_SurvivesPowerCuts(t *testing.T) {
 			}
 			b.Stop()
 		}
-		wantRefusalCode(t, r.prepare(r.backup.Newest(), asKeeper("anna")), "restore-not-blank")
+		wantRefusalCode(t, r.CheckBlank(), "restore-not-blank")
 	})
 }
 
@@ -378,6 +382,8 @@ func TestRestore_ExplainsEachFailure(t *testing.T) {
 		wantRefusalCode(t, small.prepare(newest, asKeeper("anna")), "restore-no-room")
 
 		must(t, r.prepare(newest, asKeeper("anna")))
+		_, err = r.download(faultySource{r.backup.Source, func(format.Name) error { return syscall.ENOSPC }})
+		wantRefusalCode(t, err, "restore-disk-full")
 		_, err = r.download(faultySource{r.backup.Source, func(format.Name) error { return fs.ErrNotExist }})
 		wantRefusalCode(t, err, "restore-other-date")
 		var reads atomic.Int32
@@ -408,7 +414,7 @@ func TestRestore_ExplainsEachFailure(t *testing.T) {
 		b.Start()
 		b.MustHaveFile("anna", "/intact", files["/intact"])
 		b.MustHaveFile("anna", "/small", files["/small"])
-		b.LoggedInBrowser("anna").WaitForText("/", "damaged")
+		b.LoggedInBrowser("anna").WaitForText("/", "“missing”")
 	})
 }
 
@@ -483,12 +489,12 @@ func TestRestore_PagesRestoreEncryptedCircleFromUSBDisk(t *testing.T) {
 		hidden, _ := filepath.Glob(filepath.Join(objects, "*", "*"))
 		hidden = slices.DeleteFunc(hidden, func(path string) bool { info, _ := os.Stat(path); return info.Size() < 20_000 || info.Size() > 21_000 })
 		must(t, errors.Join(os.Rename(hidden[0], hidden[0]+".away"), os.Mkdir(hidden[0], 0o700))) // an error of the disk
-		choice.Click("@rebuild.heir.link").Submit("@rebuild.button", "person", "Hanna Heir", "password", appliancetest.PasswordFor("hanna")).WantText("@rebuild.progress|circle=Henhouse")
+		choice.Click("@rebuild.heir.link").Submit("@rebuild.button", "person", "Hanna Heir", "login", "hanna", "password", appliancetest.PasswordFor("hanna")).WantText("@rebuild.progress|circle=Henhouse")
 		b.NewBrowser().PostForm("/restore", "folder", disk, "backup-code", code.String()).WantText("@rebuild.progress.text")
 		b.Crash()
 		must(t, fscrypttest.Fake{}.Lock(filepath.Join(b.StateDir, statedir.RestoreDir, statedir.EncryptedDir)))
 		b.Start()
-		b.NewBrowser().WaitForText("/restore", "@rebuild.progress|circle=Henhouse")
+		b.NewBrowser().WaitForText("/", "@rebuild.progress|circle=Henhouse")
 		must(t, errors.Join(os.Remove(hidden[0]), os.Rename(hidden[0]+".away", hidden[0])))
 		w.WaitUntil("the box is restored", 2*time.Minute, func() bool { return b.IsOpen() && b.Circle().IsClaimed() })
 		b.WaitSettled()
@@ -525,6 +531,86 @@ func TestRestore_PagesNeedTheSetupCodeAndYieldToAClaim(t *testing.T) {
 		b.Start()
 		if name := b.Circle().Roster().Name(); name != "Ducks" {
 			t.Errorf("the box is in %s", name)
+		}
+	})
+}
+
+func TestRestore_PagesRestoreFromPartnerAndBackUpThereAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, photo := appliancetest.New(t, appliancetest.Config{EnableWebUI: true, Encryption: true}), oneChunkFile()
+		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
+		oak := startBoxWithCircle(w, "oak", "Oak Street", "Ducks", "ben", w.Net.AddMachine())
+		mill.MustWrite("anna", "/photo", photo)
+		mill.TurnLockingOn()
+		pairAsPartners(t, w, mill, oak, false)
+		mustRunBackup(t, mill)
+		code, _ := mill.Backups().Code("")
+		mill.Destroy()
+
+		b := w.StartBox("new", "", w.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
+		offer, err := oak.Partners().OfferRestore(t.Context(), oak.Partners().Stored()[0].ID)
+		must(t, err)
+		browser := b.NewBrowser()
+		browser.PostForm("/restore", "ticket", oak.CreateTicket(), "backup-code", code.String()).WantText("@backup-partner.not-restore")
+		form := browser.PostForm("/restore/ticket", "ticket", offer.Link()).WantHTML(offer.Link() + "</textarea>")
+		path := "/restore/" + form.Submit("@rebuild.continue", "ticket", offer.Link(), "backup-code", code.String()).Field("id")
+		browser.WaitForText(path, "@joining.wait.text")
+		must(t, oak.Partners().Approve(offer.ID(), 0))
+		browser.WaitForText(path, "@rebuild.login").Submit("@rebuild.button", "login", "anna", "password", appliancetest.PasswordFor("anna"))
+		w.WaitUntil("the box is restored", 5*time.Minute, func() bool { return b.IsOpen() && b.Circle().IsClaimed() })
+		b.WaitSettled()
+		b.MustHaveFile("anna", "/photo", photo)
+		time.Sleep(time.Minute)
+		b.WaitOpen()
+		if mustRunBackup(t, b); oak.Partners().Stored()[0].Usage.Snapshots != 2 {
+			t.Errorf("the partner stores %+v", oak.Partners().Stored())
+		}
+	})
+}
+
+// This test needs root, for a real file system that encrypts and that loses unsynced data.
+func TestRestore_PowerCutOnExt4LeavesNoPlaintext(t *testing.T) {
+	if !testtier.Night {
+		t.Skip("needs the build tag night")
+	}
+	volume, diary := fscrypttest.Mount(t, 256<<20), []byte(strings.Repeat("a planted diary ", 64))
+	content := append(randomBytes(1, 30<<20), diary...)
+	synctest.Test(t, func(t *testing.T) {
+		w := appliancetest.New(t, appliancetest.Config{ModifyConfig: func(_ *appliancetest.Box, cfg *appliance.Config) { cfg.Fscrypt = nil }})
+		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
+		mill.MustWrite("anna", "/planted-name", content)
+		mill.TurnLockingOn()
+		dir := addBackupDirectory(t, mill)
+		mustRunBackup(t, mill)
+		mill.Destroy()
+		r := newRestoration(t, dir, filepath.Join(volume.Dir, "state"))
+		r.Fscrypt = nil
+		must(t, r.prepare(r.backup.Newest(), asKeeper("anna")))
+		var reads atomic.Int32
+		_, err := r.download(faultySource{r.backup.Source, func(format.Name) error {
+			if time.Sleep(20 * time.Second); reads.Add(1) == 25 {
+				volume.CutPower()
+			}
+			return nil
+		}})
+		if volume.Remount(); err == nil {
+			t.Fatal("the download has survived the power cut")
+		}
+		_, err = r.download(r.backup.Source)
+		must(t, err)
+		volume.CutPower()
+		volume.Remount()
+		_, err = r.Finish()
+		must(t, err)
+		volume.CutPower()
+		volume.Remount()
+		b := w.AddStoppedBox("new", "", w.Net.AddMachine())
+		b.StateDir = r.StateDir
+		b.Start()
+		b.MustHaveFile("anna", "/planted-name", content)
+		b.Stop()
+		if found := volume.Search(string(diary), "planted-name", dir.code, strings.ToLower(strings.ReplaceAll(dir.code, "-", ""))); len(found) > 0 {
+			t.Errorf("the disk has %.30q", found)
 		}
 	})
 }

@@ -14,7 +14,6 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
-	"redhen/appliance/system/backup/format"
 	"redhen/appliance/system/backup/rebuild"
 	"redhen/provision/ident/keyfile"
 	"redhen/provision/sleep"
@@ -96,7 +95,7 @@ func (a *app) restoreBackup(ctx context.Context, f restoreFlags) (err error) {
 	if err != nil {
 		return err
 	}
-	return a.printRestoreResult(c.Snapshot, losses, isRunning)
+	return a.printRestoreResult(c, losses, isRunning)
 }
 
 func (a *app) readCircleToRestore(ctx context.Context, f restoreFlags) (*rebuild.Backup, *rebuild.Circle, error) {
@@ -136,14 +135,16 @@ func (a *app) switchToRestoredCircle(ctx context.Context, box rebuild.Box) (isRu
 	}
 }
 
-func (a *app) printRestoreResult(s format.Snapshot, losses rebuild.Losses, isRunning bool) error {
+func (a *app) printRestoreResult(c *rebuild.Circle, losses rebuild.Losses, isRunning bool) error {
+	s := c.Snapshot
 	result := struct {
 		Circle string    `json:"circle"`
 		Time   time.Time `json:"time"`
+		Keeper string    `json:"keeper"`
 		rebuild.Losses
-	}{s.CircleName, s.Time, losses}
+	}{s.CircleName, s.Time, c.KeeperLogin, losses}
 	err := a.printResult(result, func(w io.Writer) {
-		fmt.Fprintf(w, "Restored circle %s as of %s.\n", s.CircleName, s.Time.Local().Format("2006-01-02 15:04"))
+		fmt.Fprintf(w, "Restored circle %s as of %s. The keeper of this box is %s.\n", s.CircleName, s.Time.Local().Format("2006-01-02 15:04"), c.KeeperLogin)
 		if !isRunning {
 			fmt.Fprintln(w, "Start the box with: redhen run --state", a.stateDir)
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/web/admin/restoreui"
 	"redhen/appliance/frontend/web/user/connectui"
 	"redhen/appliance/frontend/web/user/photosui"
 	"redhen/appliance/health/status"
@@ -15,6 +16,9 @@ import (
 // redhen.local, a redirect, or the user's home page.
 func (q *request) handleRoot() error {
 	switch {
+	case !q.cfg.Circle.IsClaimed() && section(q, restoreui.IsDownloading):
+		q.Redirect("/restore")
+		return nil
 	case !q.cfg.Circle.IsClaimed():
 		return q.renderSetup()
 	case q.cfg.Circle.HasRetired():

@@ -88,6 +88,11 @@ func (b Box) Download(ctx context.Context, source format.Source, onPercent func(
 	})
 }
 
+// lacksSpace reports whether the boxes of a space were offline during every backup.
+func lacksSpace(index format.Index, id ident.ShardID) bool {
+	return index.Spaces[id] == nil && len(index.Unreadable[id]) > 0
+}
+
 func explainDiskFull(err error) error {
 	if vfs.IsDiskFull(err) {
 		return errDiskFull
@@ -99,11 +104,11 @@ func (d *download) downloadSpace(ctx context.Context, s stagedSpace, index forma
 	replica := replicaIn(d.box.stagedData(statedir.ShardsDir), s.ID, s.Replica)
 	if !replicadir.FileExists(replica.StatePath) {
 		records := func(put func(key, value []byte) error) error { return d.reader.Records(ctx, index.Spaces[s.ID], put) }
-		if err := writeSpace(replica, d.box.Key.BoxID(), s.Era, records); err != nil {
+		if err := writeSpace(replica, d.job.Box, s.Era, records); err != nil {
 			return err
 		}
 	}
-	if index.Spaces[s.ID] == nil && len(index.Unreadable[s.ID]) > 0 {
+	if lacksSpace(index, s.ID) {
 		losses.Count, losses.Paths = losses.Count+1, append(losses.Paths, s.Name+"/")
 	}
 	state, err := kv.OpenLazy(replica.StatePath)

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"redhen/appliance/i18n/usererror"
 	"redhen/appliance/system/backup/format"
 	"redhen/provision/pair"
 	"redhen/provision/sleep"
@@ -16,7 +17,7 @@ import (
 )
 
 // retryDelay follows a failed download, for example because the disk was pulled out.
-const retryDelay = 15 * time.Second
+const retryDelay = 5 * time.Second
 
 // Manager restores a circle onto a running blank box. Its exported fields are required. It is safe for
 // concurrent use.
@@ -120,6 +121,9 @@ func (m *Manager) resume() {
 				return
 			}
 			m.Logger.Warn("restore is paused", "err", err)
+			if usererror.From(err) == nil {
+				err = refusal("rebuild.error.paused", "why", err.Error())
+			}
 			if m.update(func(s *Status) { s.Err = err }); errors.Is(err, errOtherDate) || sleep.For(ctx, retryDelay) != nil {
 				return
 			}

@@ -34,7 +34,7 @@ const (
 	switchingFile = "switching" // the box is no longer blank
 )
 
-// Box is a blank box. All fields are required, except that [Box.Finish] needs no Key.
+// Box is a blank box. All fields are required, except that only [Box.Prepare] needs Key.
 type Box struct {
 	StateDir  string
 	Key       ident.Key
@@ -45,6 +45,7 @@ type Box struct {
 
 // job is what a download needs, also after a restart.
 type job struct {
+	Box         ident.BoxID     `json:"box"`
 	Location    Location        `json:"location"`
 	Snapshot    format.Snapshot `json:"snapshot"`
 	Spaces      []stagedSpace   `json:"spaces"`
@@ -119,8 +120,8 @@ func (b Box) Prepare(ctx context.Context, c *Circle, r Request) error {
 		return err
 	}
 	defer unlock()
-	j, encrypts := job{Location: c.backup.Location, Snapshot: c.Snapshot}, disklock.IsEnabled(c.view())
-	obsolete := []string{b.staged(readyFile), b.stagedData(jobFile), b.stagedData(statedir.ShardsDir)}
+	j, encrypts := job{Box: c.box, Location: c.backup.Location, Snapshot: c.Snapshot}, disklock.IsEnabled(c.view())
+	obsolete := []string{b.staged(readyFile), b.stagedData(jobFile), b.stagedData(statedir.ShardsDir), b.stagedData(statedir.KeyFile)}
 	if isEncrypted := b.stagedData("") != b.staged(""); old.Snapshot.Circle != c.Snapshot.Circle || encrypts && !isEncrypted && !r.AllowUnencrypted {
 		obsolete = append(obsolete, b.staged(statedir.ChunksDir), b.staged(statedir.EncryptedDir), b.staged(statedir.ClearKeyFile), b.staged(statedir.BackupClearKeyFile))
 	} else if j.SyncedBytes = old.SyncedBytes; old.Snapshot.Time.Equal(c.Snapshot.Time) && old.Snapshot.Sequence == c.Snapshot.Sequence {
@@ -199,7 +200,9 @@ func (b Box) beginSwitch() error {
 	return replicadir.RunSteps([]func() error{
 		func() error { return atomicfile.Remove(b.stagedData(jobFile)) },
 		func() error { return removeAll(filepath.Join(b.StateDir, statedir.RaftLogDir)) },
-		func() error { return b.dataDir().PrepareToReplace(b.StateDir) },
+		func() error {
+			return b.dataDir().PrepareToReplace(b.StateDir, statedir.PartnersFile, statedir.PartnersFile+statedir.SuffixNew)
+		},
 		func() error { return restore.MarkRestoredOffline(b.StateDir) },
 		func() error { return atomicfile.Rename(b.staged(readyFile), b.staged(switchingFile)) },
 	})

@@ -44,6 +44,9 @@ type Circle struct {
 	offlineCircle
 	Snapshot format.Snapshot
 	Roster   *roster.State // as in the snapshot
+	// KeeperLogin is set by [Box.Prepare].
+	KeeperLogin string
+
 	backup   *Backup
 	index    format.Index
 	material material
@@ -67,6 +70,16 @@ func (b *Backup) ReadCircle(ctx context.Context, s format.Snapshot) (_ *Circle, 
 		return nil, errOtherDate
 	}
 	return c, nil
+}
+
+// MissingSpaces returns the names of the spaces that will be restored empty although they were not.
+func (c *Circle) MissingSpaces() (names []string) {
+	for _, s := range c.view().Spaces() {
+		if lacksSpace(c.index, s.ID) {
+			names = append(names, cmp.Or(s.Title, s.Name))
+		}
+	}
+	return names
 }
 
 // keeper returns the account and signing key of the new box's keeper.
@@ -131,6 +144,7 @@ func (c *Circle) takeOver(ctx context.Context, box Box, r Request) error {
 	if err != nil {
 		return err
 	}
+	c.KeeperLogin = keeper.LoginName
 	if err := c.replaceBoxes(box.Key, keeper, keeperKey, r); err != nil {
 		return err
 	}

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/account"
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
@@ -26,6 +25,9 @@ var templates embed.FS
 
 // reminderPeriod is how long users are reminded to review their credentials.
 const reminderPeriod = 90 * 24 * time.Hour
+
+// IsDownloading tells the first page of a blank box that a restore is in progress.
+const IsDownloading page.Section[bool] = "restore-in-progress"
 
 // Pages serves the pages. All fields but Disks are required.
 type Pages struct {
@@ -52,7 +54,7 @@ func (p *Pages) Routes() page.Routes {
 	}
 	for pattern, handle := range blank {
 		blank[pattern] = func(q *page.Request) error {
-			if !p.Manager.IsClaimed() && !p.IsGift() {
+			if !p.Manager.IsClaimed() && (!p.IsGift() || p.Manager.Status().CircleName != "") {
 				return handle(q)
 			}
 			q.Redirect("/")
@@ -61,6 +63,7 @@ func (p *Pages) Routes() page.Routes {
 	}
 	return page.Routes{
 		Templates: templates, Sessionless: blank, Cards: page.Cards{page.CardsSecurity: p.actionCards},
+		Sections:      IsDownloading.From(func(*page.Request) bool { return p.Manager.Status().CircleName != "" }),
 		Authenticated: map[string]page.Handler{"POST /me/restored": page.WithCommitTimeout(p.handleReviewed)},
 		BoxKeeper:     map[string]page.Handler{"GET /box/rejoin": page.WithForm(p.handleRejoin), "POST /box/rejoin": page.WithForm(p.handleRejoin)},
 	}
@@ -183,10 +186,10 @@ func (p *Pages) handleChoice(q *page.Request, f *page.Form) (err error) {
 			r.Stolen = append(r.Stolen, string(box.ID))
 		}
 	}
-	if q.R.Method != "POST" || !f.Require("password") || r.IsHeir && !f.Require("person") {
+	if q.R.Method != "POST" || !f.Require("password") || r.IsHeir && !f.Require("person", "login") {
 		return render(q, "restore-choice", f, b)
 	}
-	r.Keeper = circle.UserDetails{FullName: f.Get("person"), LoginName: cmp.Or(f.Get("login"), account.SuggestLoginName(f.Get("person"))), Password: f.Get("password")}
+	r.Keeper = circle.UserDetails{FullName: f.Get("person"), LoginName: f.Get("login"), Password: f.Get("password")}
 	if err := p.Manager.Start(q.R.Context(), b.ID, b.Circle, r); err != nil {
 		b.CannotEncrypt = errors.Is(err, rebuild.ErrCannotEncrypt)
 		return q.RenderFormError(f, err, func(f *page.Form) error { return render(q, "restore-choice", f, b) }, "login", "password", "house")
