@@ -1,0 +1,61 @@
+//go:build e2e
+
+package browser
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"redhen/appliance/frontend/api"
+	"redhen/provision/testtier/testkit"
+)
+
+// The only box burns, and a blank one becomes the circle again with the pages and the code alone.
+func TestRestore_BlankBoxBecomesTheCircle(t *testing.T) {
+	dir, backups := t.TempDir(), t.TempDir()
+	mill, blank := newTestBox(t, dir, "mill"), newTestBox(t, dir, "blank")
+	anna, client := newPhoneBrowser(t, "Anna", blank.HTTPAddr), api.NewClient(mill.StateDir)
+	keeper := api.KeeperCredentials{Login: "anna", Password: annaPassword}
+	testkit.Must(t, api.CreateCircle.Run(t.Context(), client, api.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "mill", KeeperCredentials: keeper}))
+	anna.logIn(mill, "anna", annaPassword)
+	anna.navigate(mill.URL() + "/files")
+	anna.uploadFiles([]string{writeTextFile(t, "Diary.txt", strings.Repeat("brown hens ", 20_000))})
+	anna.waitForText("“Diary.txt” uploaded.")
+	added, err := api.AddBackupDirectory.Call(t.Context(), client, api.BackupRequest{Dir: backups, KeeperLogin: "anna", Password: annaPassword})
+	testkit.Must(t, err)
+	for range 2 {
+		testkit.Must(t, api.RunBackup.Run(t.Context(), client, api.RunBackupRequest{}, func(api.BackupProgress) {}))
+	}
+	mill.destroy(t)
+	anna.clearCookies() // her session would work at the restored box
+	objects, _ := filepath.Glob(filepath.Join(backups, "objects", "*", "*"))
+	diary := objects[slices.IndexFunc(objects, func(path string) bool { info, _ := os.Stat(path); return info.Size() > 200_000 })]
+	testkit.Must(t, errors.Join(os.Rename(diary, diary+".away"), os.Mkdir(diary, 0o700))) // pauses the download
+
+	anna.navigate(blank.URL() + "/")
+	anna.tap("Restore from a backup")
+	anna.waitForText("@rebuild.warning")
+	anna.tap("In a folder on this computer")
+	anna.checkPage("restore-source")
+	anna.fillFields("folder", backups, "backup-code", added.Code)
+	anna.tap("Continue")
+	anna.waitForText("@rebuild.choice|circle=Riverside")
+	anna.tap("Choose another date")
+	anna.checkPage("restore-choice")
+	anna.fillFields("login", "anna", "password", annaPassword)
+	anna.press(`form[method="post"][action^="/restore/"] .act button`)
+	anna.waitForText("@rebuild.progress|circle=Riverside", "@rebuild.error.paused")
+	anna.checkPage("restore-progress")
+	testkit.Must(t, errors.Join(os.Remove(diary), os.Rename(diary+".away", diary)))
+	anna.waitForText("@forgot.link") // the page reloads by itself
+	anna.logIn(blank, "anna", annaPassword)
+	anna.waitForText("@rebuild.review")
+	anna.checkPage("restore-review")
+	anna.visitAndCheckPage(blank.URL(), "restore-rejoin", "/box/rejoin", "@rebuild.rejoin.text")
+	anna.navigate(blank.URL() + "/files")
+	anna.waitForText("Diary.txt")
+}
