@@ -65,7 +65,7 @@ func (sr *spaceRegistry) copyLocalState(ctx context.Context, rep *replica, path 
 		_ = sr.loop.readBarrier(ctx, rep.Shard) // a state that lags is better than none
 	}
 	if rep.Shard != ident.CircleShard {
-		pending = sr.Space(rep.Shard).pendingLayersOf(rep).writes()
+		pending = rep.pendingLayersWith(sr.Space(rep.Shard).outbox.VisibleWrites()).writes()
 	}
 	_, err = rep.StateStore.WriteSnapshot(path)
 	return pending, err

@@ -3,6 +3,7 @@ package raftnode_test
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -68,5 +69,27 @@ func TestViewStateCopy_IsCurrentWithAndWithoutReplicaOrMajority(t *testing.T) {
 			t.Errorf("chunk: %v; space of offline boxes: %v; unknown space: %v", chunkErr, offline, unknown)
 		}
 		f.must(c.Node.ViewStateCopy(f.ctx, ident.CircleShard, ignore))
+	})
+}
+
+func TestViewStateCopy_IncludesDeferredPhotos(t *testing.T) {
+	withFreeSpaceFixture(t, "a b", func(w freeSpaceFixture) {
+		const photos = 20 // more than the outbox sends at a time
+		w.circle.Box("b").Stop()
+		time.Sleep(10 * time.Second)
+		for i := range uint64(photos) {
+			_, _, err := w.ownerBox.PutFile(fromPhone(w.ctx), w.space, fmt.Sprint(i), photoBytes(i, 20_000))
+			w.must(err)
+		}
+		count := 0
+		w.must(w.ownerBox.Node.ViewStateCopy(w.ctx, w.space, func(r kv.Reader) error {
+			for range (catalog.View{Reader: r}).RetainedContents() {
+				count++
+			}
+			return nil
+		}))
+		if count != photos {
+			w.Errorf("the copy has %d of %d photos", count, photos)
+		}
 	})
 }

@@ -152,14 +152,19 @@ func (l pendingLayers) newReadView(rep *replica, r kv.Reader, index, term uint64
 func (s *Space) pendingLayersOf(rep *replica) pendingLayers {
 	active, changes := s.outbox.TakeVisibleWrites()
 	s.overlay.deferred.update(changes)
-	l := pendingLayers{outboxWrites: active}
+	return rep.pendingLayersWith(active)
+}
+
+// pendingLayersWith returns the end of the Raft log that readers see, followed by outboxWrites.
+func (r *replica) pendingLayersWith(outboxWrites []catalog.Write) pendingLayers {
+	l := pendingLayers{outboxWrites: outboxWrites}
 	switch {
-	case rep.isLogLost():
-		l.logTail = rep.salvagedLogWrites()
-	case rep.isPartitioned():
-		l.logTail, l.logTailEnd = rep.unappliedLogWrites()
+	case r.isLogLost():
+		l.logTail = r.salvagedLogWrites()
+	case r.isPartitioned():
+		l.logTail, l.logTailEnd = r.unappliedLogWrites()
 	default:
-		l.logTail, l.logTailEnd = rep.stillVisibleTail()
+		l.logTail, l.logTailEnd = r.stillVisibleTail()
 	}
 	return l
 }
