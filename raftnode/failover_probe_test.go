@@ -63,6 +63,14 @@ func TestFailover_ProbesCauseNoElection(t *testing.T) {
 						append([]*raftnodetest.Box{leader}, others...)[i].Node.DisableProbes()
 					}
 					before := f.raftTermsAt(leader)
+					if fault == "bursts of loss" {
+						// The first long burst on a punctual line looks just like a failure, so one heartbeat
+						// is late first. Random bursts might miss every heartbeat, or make an idle box overdue.
+						for _, latency := range []time.Duration{400 * time.Millisecond, 50 * time.Millisecond} {
+							f.setUplink(leader, transporttest.LinkConfig{Latency: latency})
+							time.Sleep(3 * time.Second)
+						}
+					}
 					ctx, stop := context.WithCancel(f.ctx)
 					var wg sync.WaitGroup
 					wg.Go(func() {
@@ -70,12 +78,6 @@ func TestFailover_ProbesCauseNoElection(t *testing.T) {
 							disturb(f, leader, r)
 						}
 					})
-					// The first long burst on a line looks just like a failure, so no follower waits yet.
-					// The leader writes, because such bursts can make an idle box overdue even without probes.
-					for i := 0; i < 40 && fault == "bursts of loss"; i++ {
-						f.timedPut(leader, 100)
-						time.Sleep(time.Second)
-					}
 					for began := time.Now(); time.Since(began) < 30*time.Second; time.Sleep(200 * time.Millisecond) {
 						f.timedPut(others[f.filesWritten%2], 100) // a box that wrote alone would become the leader
 					}
