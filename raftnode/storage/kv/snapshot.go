@@ -150,6 +150,7 @@ func newStateFileWriter(path string) (*stateFileWriter, error) {
 	}
 	options := boltOptions()
 	options.NoSync, options.NoGrowSync = true, true
+	options.FreelistType = bolt.FreelistArrayType // reuses pages in a fixed order, so equal states give equal files
 	var file *os.File
 	options.OpenFile = func(name string, flag int, mode os.FileMode) (_ *os.File, err error) {
 		file, err = os.OpenFile(name, flag, mode)
