@@ -3,6 +3,7 @@
 package appliancetest_test
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -36,6 +37,7 @@ import (
 	"redhen/provision/roster"
 	"redhen/provision/statedir"
 	"redhen/provision/testtier"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
@@ -200,8 +202,11 @@ func TestRestore_EarlierDateKeepsNewestCodeAndWarnsSyncClients(t *testing.T) {
 			must(t, err)
 			return token
 		}
+		mill.MustWrite("robin", "/repaired", bytes.Repeat(oneChunkFile(), 15))
 		kept, dir := tokenAfter("/old"), addBackupDirectory(t, mill)
 		mustRunBackup(t, mill)
+		large := slices.DeleteFunc(testkit.Value(filepath.Glob(dir.path+"/objects/*/*")), func(file string) bool { return testkit.Value(os.Stat(file)).Size() < 250_000 })
+		must(t, os.Remove(large[0])) // the next run replaces it with the new code's key
 		lost, fingerprint := tokenAfter("/new"), fetchDataFingerprint(t, mill)
 		code, err := mill.Backups().ReplaceCode(t.Context(), "")
 		must(t, err)
@@ -212,8 +217,9 @@ func TestRestore_EarlierDateKeepsNewestCodeAndWarnsSyncClients(t *testing.T) {
 		b := v.AddStoppedBox("new", "", v.Net.AddMachine())
 		r := newRestoration(t, dir, b.StateDir)
 		must(t, r.prepare(r.backup.Snapshots[0], rebuild.Request{Keeper: circle.UserDetails{Password: appliancetest.PasswordFor("anna")}}))
-		_, err = r.download(r.backup.Source)
-		must(t, err)
+		if losses, err := r.download(r.backup.Source); err != nil || losses.Count > 0 {
+			t.Fatalf("download: %v, with the losses %+v", err, losses)
+		}
 		b.Start()
 		if fetchDataFingerprint(t, b) == fingerprint {
 			t.Error("the first sync client is not told about the restore")

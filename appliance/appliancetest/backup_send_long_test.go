@@ -40,8 +40,9 @@ func TestBackup_CoversSpaceOfAnotherBoxDuringWritesAndPartition(t *testing.T) {
 		if _, err := api.AddBackupDirectory.Do(t.Context(), mill.Operations(), socketCaller, other); err == nil {
 			t.Error("the keeper of another box has added a directory")
 		}
-		v.WaitSettled()
+		v.WaitUntil("oak can read the target", 5*time.Minute, func() bool { return len(oak.Backups().Targets()) == 1 })
 		var writes sync.WaitGroup
+		defer writes.Wait()
 		writes.Go(func() {
 			for i := range 10 {
 				if _, err := mill.TryWrite(t.Context(), "anna", fmt.Sprint("/", i%3), oneChunkFile()); err != nil {

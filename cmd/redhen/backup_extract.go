@@ -127,7 +127,7 @@ func (a *app) extractBackup(ctx context.Context, from, to, date string, noLAN bo
 	if err != nil {
 		return err
 	}
-	s.Keys = found.Newest().Keys // an object that was replaced after damage may have a later key
+	s.Keys = found.KeysFor(s)
 	e, err := newSpaceExporter(nil, "", to)
 	if err != nil {
 		return err

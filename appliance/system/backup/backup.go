@@ -9,6 +9,7 @@ package backup
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"log/slog"
 	"sync"
 	"time"
@@ -33,6 +34,8 @@ var (
 
 	errBusy = i18n.Conflict("backup-busy", "backup.error.busy")
 	errLeft = i18n.Conflict("backup-left", "backup.error.left")
+
+	errKeysReplaced = errors.New("the backup code was replaced during the run")
 )
 
 // writeTimeout limits a write to the circle state that a backup can do without.
@@ -67,7 +70,7 @@ type Config struct {
 // Driver opens the targets of one kind. The caller calls close when it has finished.
 type Driver struct {
 	Open func(context.Context, Target) (_ format.Store, close func() error, _ error)
-	// OpenSource opens a target for reading, possibly during a run. If it is nil, Open is used.
+	// OpenSource opens a target for reading, possibly during a run.
 	OpenSource func(context.Context, Target) (_ format.Source, close func() error, _ error)
 	// DiskState says whether a disk of this box can be unplugged. It may be nil.
 	DiskState func(Target) status.DiskState

@@ -15,6 +15,7 @@ import (
 	"log/slog"
 	"maps"
 	"os"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -211,12 +212,15 @@ type fakePartner struct {
 	objects map[format.Name][]byte
 	headers [][]byte
 	opens   int
+	dropped int64
 	err     error // of Put
 }
 
 func (b *fakeBox) connect(p *fakePartner) {
 	b.Register(Partner, Driver{Open: func(context.Context, Target) (format.Store, func() error, error) {
 		p.with(func() { p.opens++ })
+		return p, func() error { return nil }, nil
+	}, OpenSource: func(context.Context, Target) (format.Source, func() error, error) {
 		return p, func() error { return nil }, nil
 	}})
 }
@@ -228,6 +232,8 @@ func (b *fakeBox) addPartner() (*fakePartner, Target) {
 }
 
 func (p *fakePartner) with(fn func()) { p.mu.Lock(); defer p.mu.Unlock(); fn() }
+
+func (p *fakePartner) Dropped() (n int64) { p.with(func() { n = p.dropped }); return n }
 
 func (p *fakePartner) wantCommits(t *testing.T, when string, n int) {
 	t.Helper()
@@ -347,12 +353,73 @@ func TestRun_ReportsFullTargetAndDamageThatStays(t *testing.T) {
 		data[30]++ // this partner does not drop what is damaged
 	}
 	wantCode(t, b.Run(t.Context(), target.ID), "backup-damaged")
-	if r := b.Report(nil)[0]; !r.IsDamageLeft {
-		t.Errorf("the damage is not reported: %s", r.Description)
+	if r := b.Report(nil)[0]; !r.IsDamageLeft || !r.LastCheck.Equal(first.LastCheck) {
+		t.Errorf("the damage is not reported, or the backup counts as checked: %s", r.Description)
 	}
 	clear(p.objects)
 	if r := b.mustRun(target); r.IsDamageLeft || r.ErrorCode != "" {
 		t.Errorf("after the repair: %s", r.Description)
+	}
+}
+
+func TestRun_ReportsWhatAPartnerHasLost(t *testing.T) {
+	b := newFakeBox(t)
+	p, target := b.addPartner()
+	photo := b.write("photo", "p")
+	p.dropped = 5 // before this circle's history begins
+	if r := b.mustRun(target); r.DamagedObjects != 0 {
+		t.Errorf("the first run: %s", r.Description)
+	}
+	clear(p.objects)
+	p.dropped += 3
+	first := b.mustRun(target)
+	if b.newest(target, photo); first.DamagedObjects != 3 || first.IsDamageLeft || !b.mustRun(target).DamagedAt.Equal(first.DamagedAt) {
+		t.Errorf("the loss is not reported exactly once: %s", first.Description)
+	}
+
+	clear(p.objects)
+	p.headers, p.dropped, p.err = nil, 0, format.ErrFull
+	wantCode(t, b.Run(t.Context(), target.ID), string(status.CodeBackupFull))
+	if r := b.Report(nil)[0]; !r.LastBackup.IsZero() || !r.LastCheck.IsZero() || !r.IsDamageLeft {
+		t.Errorf("an emptied target still counts as a backup: %s", r.Description)
+	}
+}
+
+func TestDirectory_ReportsALossThatWasFoundBetweenRuns(t *testing.T) {
+	b := newFakeBox(t)
+	target := b.add(Target{Kind: Directory})
+	b.mustRun(target)
+	testkit.Must(t, os.Remove(testkit.Value(filepath.Glob(target.Path + "/objects/*/*"))[0]))
+	testkit.Must(t, b.Prune(t.Context(), target.ID, false, anna))
+	if r := b.mustRun(target); r.DamagedObjects != 1 {
+		t.Errorf("the loss is not reported: %s", r.Description)
+	}
+}
+
+func TestRun_TakesNothingForLostOnAPulledDisk(t *testing.T) {
+	b := newFakeBox(t)
+	p, target := b.addPartner()
+	first := b.mustRun(target)
+	clear(p.objects)
+	p.headers, p.err = nil, syscall.EIO // FAT lists a directory that it cannot read as empty
+	b.Register(Partner, Driver{Open: func(context.Context, Target) (format.Store, func() error, error) {
+		return p, func() error { return syscall.ENODEV }, nil
+	}})
+	err := b.Run(t.Context(), target.ID)
+	if r := b.Report(nil)[0]; err == nil || !r.LastBackup.Equal(first.LastBackup) || r.HasRecentDamage(time.Now()) {
+		t.Errorf("%v; %s", err, r.Description)
+	}
+}
+
+func TestReplaceCode_AppliesToTheRunInProgress(t *testing.T) {
+	b := newFakeBox(t)
+	p, target := b.addPartner()
+	photo, old := b.write("photo", "p"), testkit.Value(b.Code(anna))
+	b.afterCopy = func() { testkit.Value(b.ReplaceCode(t.Context(), anna)) }
+	r := b.mustRun(target)
+	b.newest(target, photo)
+	if _, err := format.List(t.Context(), p, old); err != format.ErrWrongCode || r.NeedsOldCode || r.DamagedObjects > 0 {
+		t.Errorf("the old code gives %v; %s", err, r.Description)
 	}
 }
 
@@ -580,8 +647,9 @@ func BenchmarkPass(b *testing.B) {
 					probe.names = new(format.NameSet)
 				}
 				w, _ := format.NewWriter(b.Context(), probe, keys)
-				_, err := (&pass{Config: &box.cfg, writer: w}).commit(b.Context())
-				if err != nil || probe.names.Len() < state.count {
+				s, index, err := (&pass{Config: &box.cfg, writer: w}).save(b.Context())
+				testkit.Must(b, err)
+				if _, err = w.Commit(s, index); err != nil || probe.names.Len() < state.count {
 					b.Fatalf("%d objects: %v", probe.names.Len(), err)
 				}
 				b.ReportMetric(float64(probe.heap)/(1<<20), "live-MiB")

@@ -90,9 +90,9 @@ func (s *Service) openDirectory(_ context.Context, t Target) (format.Store, func
 	return dir, dir.Close, nil
 }
 
-// maintain prunes and scrubs a directory or disk, all of it if it is small or suspect. It returns the
-// number of damaged files. While the printed code is outdated, the backups that it opens are kept.
-func (s *Service) maintain(ctx context.Context, dir *store.Dir, isSuspect bool, h *History) (damaged int, err error) {
+// maintain prunes and scrubs a directory or disk, all of it if it is small or suspect. While the
+// printed code is outdated, the backups that it opens are kept.
+func (s *Service) maintain(ctx context.Context, dir *store.Dir, isSuspect bool, h *History) (err error) {
 	before := dir.Usage()
 	if keeps := s.CodeState() == status.BackupCodeReplaced; keeps != before.KeepsEverything {
 		err = dir.SetKeepEverything(keeps)
@@ -104,7 +104,7 @@ func (s *Service) maintain(ctx context.Context, dir *store.Dir, isSuspect bool, 
 		err = dir.Maintain(ctx)
 	}
 	h.IsPruningHeld = dir.Usage().NeedsConfirmation()
-	return int(dir.Usage().Dropped - before.Dropped), err
+	return err
 }
 
 // Prune lets a directory or disk of this box delete again what is older than 30 days, after it has
@@ -131,7 +131,7 @@ func (s *Service) Prune(ctx context.Context, id string, keepsOnlyNewest bool, by
 			h = now.History // a run may have ended meanwhile
 		}
 		h.IsPruningHeld = dir.Usage().NeedsConfirmation()
-		s.record(ctx, t.ID, h)
+		s.record(ctx, t.ID, &h)
 		s.audit("backup-pruned", by, t.Name)
 		return errors.Join(err, close())
 	}))

@@ -60,15 +60,16 @@ func (s *Service) addKey(ctx context.Context, old keyRecord, state status.Backup
 	})
 }
 
-// replaceExposedKeys replaces the keys once after each theft or split. It waits for the vault's new
-// secret, which protects the new keys.
-func (s *Service) replaceExposedKeys(ctx context.Context) error {
+// currentKeys returns the keys for a new backup. It replaces them once after each theft or split, as
+// soon as the vault has a new secret to protect the new keys.
+func (s *Service) currentKeys(ctx context.Context) (format.Keys, error) {
 	r, err := s.keys()
-	if err != nil || r.LockoutRev >= s.roster().LastLockoutRev() || s.cfg.IsVaultExposed() {
-		return nil
+	if err == nil && r.LockoutRev < s.roster().LastLockoutRev() && !s.cfg.IsVaultExposed() {
+		ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+		defer cancel()
+		r, err = s.addKey(ctx, r, status.BackupCodeReplaced)
 	}
-	_, err = s.addKey(ctx, r, status.BackupCodeReplaced)
-	return err
+	return r.Keys, err
 }
 
 // Code returns the backup code, and logs that the keeper by has seen it. The caller must have checked

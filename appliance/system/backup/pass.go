@@ -47,9 +47,9 @@ type savedSpace struct {
 	isOffline       bool
 }
 
-// commit saves each space and then the circle state, so that the latter knows whatever the spaces
-// refer to.
-func (p *pass) commit(ctx context.Context) (s format.Snapshot, err error) {
+// save uploads each space and then the circle state, so that the latter knows whatever the spaces
+// refer to. It returns what the caller must commit.
+func (p *pass) save(ctx context.Context) (s format.Snapshot, index format.Index, err error) {
 	s = format.Snapshot{Sequence: 1, Time: p.Now(), IsPartitioned: p.Node.Partitioned()}
 	if n := len(p.earlier); n > 0 {
 		s.Sequence += p.earlier[n-1].Sequence + uint64(p.earlier[n-1].NewerUnreadable)
@@ -66,9 +66,9 @@ func (p *pass) commit(ctx context.Context) (s format.Snapshot, err error) {
 		saved[spaces[i].ID], err = p.saveSpace(ctx, spaces[i].ID, s.FormatLevel)
 	}
 	if err != nil {
-		return s, err
+		return s, index, err
 	}
-	index := format.Index{Spaces: map[ident.ShardID]format.Stream{}, Unreadable: map[ident.ShardID][]string{}}
+	index = format.Index{Spaces: map[ident.ShardID]format.Stream{}, Unreadable: map[ident.ShardID][]string{}}
 	err = p.Node.ViewStateCopy(ctx, ident.CircleShard, func(r kv.Reader) (err error) {
 		v := new(circlestate.StateMachine).View(r)
 		s.Circle, s.CircleName, s.FormatLevel = v.Roster().Circle(), v.Roster().Name(), v.FormatLevel()
@@ -80,11 +80,8 @@ func (p *pass) commit(ctx context.Context) (s format.Snapshot, err error) {
 		}
 		return cmp.Or(err, v.Err())
 	})
-	if err != nil {
-		return s, err
-	}
 	s.IsPartitioned = s.IsPartitioned || p.Node.Partitioned()
-	return p.writer.Commit(s, index)
+	return s, index, err
 }
 
 func (p *pass) addSpace(s *format.Snapshot, index format.Index, id ident.ShardID, saved savedSpace) {
@@ -136,21 +133,22 @@ func (p *pass) saveContents(ctx context.Context, space ident.ShardID, contents i
 	uploads.SetLimit(parallelChunks)
 	var mu sync.Mutex
 	missed := map[manifest.Fingerprint]bool{}
-	noteMissing := func(c manifest.Content, err error) error {
-		if !errors.Is(err, chunk.ErrMissing) && !errors.Is(err, manifest.ErrInvalidContent) {
-			return err
-		}
-		mu.Lock()
-		defer mu.Unlock()
-		missed[c.Fingerprint()] = true
-		return nil
-	}
 	upload := func(c manifest.Content, h chunk.Hash, err error) {
 		uploads.Go(func() error {
+			var data []byte
 			if err == nil {
-				err = p.saveChunk(uploadCtx, space, h)
+				data, err = p.Node.ReadChunk(uploadCtx, space, h)
 			}
-			return noteMissing(c, err)
+			if err == nil {
+				defer p.RecycleChunk(data)
+				return p.writer.PutChunk(h, data)
+			} else if !errors.Is(err, chunk.ErrMissing) && !errors.Is(err, manifest.ErrInvalidContent) {
+				return err
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			missed[c.Fingerprint()] = true
+			return nil
 		})
 	}
 	readList := func(ctx context.Context, h chunk.Hash) ([]byte, error) {
@@ -173,15 +171,6 @@ func (p *pass) saveContents(ctx context.Context, space ident.ShardID, contents i
 		}
 	}
 	return size, missed, uploads.Wait()
-}
-
-func (p *pass) saveChunk(ctx context.Context, space ident.ShardID, h chunk.Hash) error {
-	var data []byte
-	defer func() { p.RecycleChunk(data) }()
-	return p.writer.PutChunk(h, func() (_ []byte, err error) {
-		data, err = p.Node.ReadChunk(ctx, space, h)
-		return data, err
-	})
 }
 
 // carryOver saves a space as the newest intact snapshot has it, so that it neither vanishes from the

@@ -123,7 +123,7 @@ func (s *Service) run(ctx context.Context, id string, isWanted func(Target) bool
 		} else if h.LastBackup.Equal(t.History.LastBackup) {
 			return err
 		}
-		s.record(ctx, id, h)
+		s.record(ctx, id, &h)
 		return err
 	})
 }
@@ -152,10 +152,6 @@ func (s *Service) acquireLease(ctx context.Context, id string) (release func(), 
 // backUp commits a snapshot, checks it, and replaces what is damaged. It notes its findings in h, even
 // if it fails later.
 func (s *Service) backUp(ctx context.Context, t Target, h *History) (err error) {
-	keys, err := s.keys()
-	if err != nil {
-		return err
-	}
 	target, close, err := s.drivers[t.Kind].Open(ctx, t)
 	if err != nil {
 		return err
@@ -163,60 +159,91 @@ func (s *Service) backUp(ctx context.Context, t Target, h *History) (err error) 
 	defer func(before History) {
 		if closeErr := close(); closeErr != nil { // an unplugged disk explains any error and missing object
 			err, h.DamagedObjects, h.DamagedAt, h.IsDamageLeft = errors.Join(closeErr, err), before.DamagedObjects, before.DamagedAt, before.IsDamageLeft
+			if h.LastBackup.IsZero() {
+				h.BackupResult = before.BackupResult
+			}
 		}
 	}(*h)
-	for round, total := 0, 0; ; round++ {
-		replaced, bad, err := s.commitAndVerify(ctx, t, target, keys.Keys, h)
-		if total += replaced + bad; replaced+bad > 0 {
+	total := 0
+	noteDamage := func(n int) {
+		if total += n; n > 0 {
 			h.DamagedObjects, h.DamagedAt, h.IsDamageLeft = total, s.cfg.Now(), true
 		}
-		if err != nil || bad == 0 {
+	}
+	for attempts := 3; attempts > 0; {
+		bad, err := s.commitAndVerify(ctx, t, target, h, noteDamage)
+		if noteDamage(bad); errors.Is(err, errKeysReplaced) {
+			continue
+		} else if attempts--; err != nil || bad == 0 {
 			h.IsDamageLeft = h.IsDamageLeft && err != nil
 			return err
-		} else if round == 2 {
-			return s.refusal("damaged", t)
 		}
 	}
+	return s.refusal("damaged", t)
 }
 
-// commitAndVerify adds a snapshot. It returns how many objects had vanished from the target and were
-// replaced, and how many it has found damaged. The target drops those, so the next snapshot replaces
-// them.
-func (s *Service) commitAndVerify(ctx context.Context, t Target, target format.Store, keys format.Keys, h *History) (replaced, bad int, err error) {
+// countDropped returns how many objects a target has found damaged or missing since the last call.
+func countDropped(target format.Store, h *History) int {
+	before := h.Dropped
+	if counter, ok := target.(interface{ Dropped() int64 }); ok {
+		h.Dropped = counter.Dropped()
+	}
+	return int(max(h.Dropped-before, 0))
+}
+
+// commitAndVerify adds a snapshot. It calls noteDamage for what had vanished from the target and is
+// being replaced. It returns how many objects it has found damaged afterwards. The target drops those,
+// so the next snapshot replaces them.
+func (s *Service) commitAndVerify(ctx context.Context, t Target, target format.Store, h *History, noteDamage func(int)) (bad int, err error) {
+	keys, err := s.currentKeys(ctx)
+	if err != nil {
+		return 0, err
+	}
 	earlier, err := s.listOwn(ctx, t, target, keys)
 	if err != nil {
-		return 0, 0, err
+		return 0, err
 	}
 	s.job(t.ID, func(j *job) { j.writer = nil }) // that of an earlier round holds all names
-	dir, isLocal := target.(*store.Dir)
-	if isLocal {
-		replaced = -int(dir.Usage().Dropped)
-	}
 	w, err := format.NewWriter(ctx, target, keys)
 	if err != nil {
-		return 0, 0, err
-	} else if isLocal {
-		replaced += int(dir.Usage().Dropped) // the writer has had the files listed
+		return 0, err
+	}
+	if dropped := countDropped(target, h); !h.LastBackup.IsZero() && len(earlier) == 0 {
+		h.BackupResult = status.BackupResult{} // all backups are gone, and a new one can take days
+		noteDamage(max(dropped, 1))
+		s.record(ctx, t.ID, h)
+	} else if !h.LastBackup.IsZero() {
+		noteDamage(dropped)
 	}
 	s.job(t.ID, func(j *job) { j.writer = w })
 	p := &pass{Config: &s.cfg, writer: w, reader: format.NewReader(target, keys), earlier: earlier}
-	snapshot, err := p.commit(ctx)
-	if errors.Is(err, format.ErrIncomplete) { // an object has vanished during the run
-		return replaced, 1, nil
+	snapshot, index, err := p.save(ctx)
+	if err != nil {
+		return 0, err
+	}
+	// The header holds the vault's newest secret, which a replaced code must not open.
+	if now, err := s.currentKeys(ctx); err != nil || now.Code() != keys.Code() {
+		return 0, cmp.Or(err, errKeysReplaced)
+	}
+	defer func() {
+		dropped := countDropped(target, h)
+		bad = max(bad, dropped)
+		h.Dropped += int64(bad - dropped) // a partner's count includes these only after the next listing
+	}()
+	if _, err = w.Commit(snapshot, index); errors.Is(err, format.ErrIncomplete) { // an object has vanished during the run
+		return 1, nil
 	} else if err != nil {
-		return replaced, 0, err
+		return 0, err
 	}
 	h.LastBackup, h.Bytes, h.UploadedBytes, h.Generations = snapshot.Time, snapshot.Bytes, w.Uploaded(), len(keys)
 	h.IsPartitioned, h.UnreadableFiles, h.OfflineSpaces = snapshot.IsPartitioned, snapshot.UnreadableFiles, p.offlineSpaces
-	if _, bad, err = w.Verify(sampleSize); err == nil {
+	if bad, err = w.Verify(sampleSize); err == nil && bad == 0 {
 		h.LastCheck = s.cfg.Now()
 	}
-	if err == nil && isLocal {
-		var more int
-		more, err = s.maintain(ctx, dir, bad > 0, h)
-		bad += more
+	if dir, isLocal := target.(*store.Dir); err == nil && isLocal {
+		err = s.maintain(ctx, dir, bad > 0, h)
 	}
-	return replaced, bad, err
+	return bad, err
 }
 
 // listOwn returns the snapshots at a target. It fails if they belong to another circle, whose objects

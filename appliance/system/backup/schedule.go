@@ -127,7 +127,10 @@ func (s *Service) writePending(ctx context.Context, targets []Target) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	err := errors.Join(s.replaceExposedKeys(ctx), s.logEvents(ctx))
+	err := s.logEvents(ctx)
+	if _, keysErr := s.currentKeys(ctx); !errors.Is(keysErr, ErrNoTargets) {
+		err = errors.Join(err, keysErr)
+	}
 	for _, t := range targets {
 		err = errors.Join(err, s.saveHistory(ctx, t.ID))
 	}
@@ -136,9 +139,9 @@ func (s *Service) writePending(ctx context.Context, targets []Target) error {
 
 // record makes h the history of a target: at once for this box, and for the others as soon as a
 // majority is reachable.
-func (s *Service) record(ctx context.Context, id string, h History) {
+func (s *Service) record(ctx context.Context, id string, h *History) {
 	h.Revision++
-	s.job(id, func(j *job) { j.unsaved = h })
+	s.job(id, func(j *job) { j.unsaved = *h })
 	if !s.cfg.Node.Partitioned() {
 		ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 		defer cancel()

@@ -48,10 +48,10 @@ type Target struct {
 // History is what the runs of a target have recorded.
 type History struct {
 	status.BackupResult
-	Revision    uint64    `json:"revision"`           // counts the changes, which orders them without a clock
-	Requests    uint64    `json:"requests,omitempty"` // Target.Requests at the start of the last run
-	Generations int       `json:"generations"`        // of the keys of the last backup
-	LastScrub   time.Time `json:"last_scrub,omitzero"`
+	Revision    uint64 `json:"revision"`           // counts the changes, which orders them without a clock
+	Requests    uint64 `json:"requests,omitempty"` // Target.Requests at the start of the last run
+	Generations int    `json:"generations"`        // of the keys of the last backup
+	Dropped     int64  `json:"dropped,omitempty"`  // the target's own count of lost objects, as far as it was reported
 }
 
 // Add adds a target with the given Kind, and its Path, VolumeID or Partner, and creates the keys if the
@@ -158,11 +158,10 @@ func errUnknownTarget(name string) error {
 // Report returns the status of each target, described in the language of tr.
 func (s *Service) Report(tr *i18n.Translator) (list []status.Backup) {
 	for _, t := range s.Targets() {
-		r, _ := s.keys() // a box that can read a target can read the keys
 		j := s.job(t.ID)
 		b := status.Backup{
 			ID: t.ID, Kind: string(t.Kind), Name: t.Name, BoxName: s.boxName(t), AddedAt: t.AddedAt, BackupResult: t.History.BackupResult,
-			NeedsOldCode: t.History.Generations > 0 && t.History.Generations < len(r.Keys), IsRunning: j.cancel != nil || j.isRequested,
+			NeedsOldCode: t.History.Generations > 0 && s.lacksCurrentKey(t), IsRunning: j.cancel != nil || j.isRequested,
 		}
 		if j.writer != nil {
 			b.SentBytes = j.writer.Uploaded()
@@ -199,14 +198,10 @@ func (s *Service) OpenSource(ctx context.Context, id string) (source format.Sour
 		return nil, nil, nil, err
 	}
 	r, err := s.keys()
-	switch d := s.drivers[t.Kind]; {
-	case err != nil:
-	case !s.canOpen(t):
+	if err == nil && !s.canOpen(t) {
 		err = s.refusal("elsewhere", t)
-	case d.OpenSource != nil:
-		source, close, err = d.OpenSource(ctx, t)
-	default:
-		source, close, err = d.Open(ctx, t)
+	} else if err == nil {
+		source, close, err = s.drivers[t.Kind].OpenSource(ctx, t)
 	}
 	return source, r.Keys, close, s.explain(t, err)
 }

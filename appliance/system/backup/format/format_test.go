@@ -82,7 +82,9 @@ func backUp(t testing.TB, store *memoryStore, keys Keys, records map[string]stri
 	t.Helper()
 	w := must(NewWriter(t.Context(), store, keys))
 	for _, data := range chunks {
-		if err := w.PutChunk(chunk.Sum(data), func() ([]byte, error) { return data, nil }); err != nil {
+		if w.Reuse(chunk.Sum(data)) {
+			continue
+		} else if err := w.PutChunk(chunk.Sum(data), data); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -209,14 +211,15 @@ func TestReader_NoticesFlippedSwappedAndMissingObjects(t *testing.T) {
 			if _, err := readNewest(t.Context(), store, keys.Code()); !errors.Is(err, harm.want) {
 				t.Errorf("object %d: reading gives %v, want %v", i, err, harm.want)
 			}
-			if checked, bad, err := w.Verify(100); checked != len(store.live) || bad != 1 || err != nil {
-				t.Errorf("object %d: Verify = %d, %d, %v", i, checked, bad, err)
+			if bad, err := w.Verify(100); bad != 1 || err != nil {
+				t.Errorf("object %d: Verify = %d, %v", i, bad, err)
 			}
 		}
 		store.objects[name] = intact
 	}
-	if checked, bad, err := w.Verify(3); checked != 3 || bad != 0 || err != nil {
-		t.Errorf("Verify(3) = %d, %d, %v", checked, bad, err)
+	clear(store.objects)
+	if bad, err := w.Verify(3); bad != 3 || err != nil {
+		t.Errorf("Verify(3) of an emptied store = %d, %v", bad, err)
 	}
 }
 

@@ -37,16 +37,15 @@ func (s *NameSet) Has(n Name) bool {
 	return found
 }
 
-// Add adds n, and reports whether it is new.
-func (s *NameSet) Add(n Name) bool {
-	at, found := s.find(n)
-	if b := s.buckets[n.Bucket()]; !found {
+// Add adds n, unless the set contains it.
+func (s *NameSet) Add(n Name) {
+	if at, found := s.find(n); !found {
+		b := s.buckets[n.Bucket()]
 		if len(b) == cap(b) {
 			b = append(make([]Name, 0, len(b)+len(b)/8+1), b...) // append alone would waste up to half
 		}
 		s.buckets[n.Bucket()] = slices.Insert(b, at, n)
 	}
-	return !found
 }
 
 // Len returns the number of names.

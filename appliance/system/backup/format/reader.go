@@ -2,6 +2,7 @@ package format
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -10,8 +11,9 @@ import (
 	"io"
 	"io/fs"
 	"slices"
-	"sync"
 	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
 
 	"redhen/raftnode/storage/chunk"
 )
@@ -59,98 +61,85 @@ func IsLost(err error) bool { return errors.Is(err, ErrIncomplete) || errors.Is(
 
 // Index returns the index of a snapshot.
 func (r *Reader) Index(ctx context.Context, s Snapshot) (index Index, err error) {
-	err = r.readStream(ctx, s.Index, func(in io.Reader) error {
-		text, err := io.ReadAll(in)
-		if err == nil && json.Unmarshal(text, &index) != nil {
-			return ErrDamaged
-		}
-		return err
-	})
+	in, err := r.open(ctx, s.Index)
+	if err != nil {
+		return index, err
+	}
+	text, err := io.ReadAll(in)
+	if err == nil && json.Unmarshal(text, &index) != nil {
+		err = ErrDamaged
+	}
 	return index, err
 }
 
 // Records calls fn for each record of a state, in order. fn may retain its arguments.
 func (r *Reader) Records(ctx context.Context, s Stream, fn func(key, value []byte) error) error {
-	return r.readStream(ctx, s, func(stream io.Reader) error {
-		for in := bufio.NewReader(stream); ; {
-			if _, err := in.Peek(1); err == io.EOF {
-				return nil
-			}
-			var record [2][]byte
-			for i := range record {
-				size, err := binary.ReadUvarint(in)
-				if err == nil && size > maxRecordSize {
-					err = ErrDamaged
-				} else if err == nil {
-					record[i] = make([]byte, size)
-					_, err = io.ReadFull(in, record[i])
-				}
-				if err == io.EOF || err == io.ErrUnexpectedEOF {
-					return fmt.Errorf("a record is cut off: %w", ErrDamaged)
-				} else if err != nil {
-					return err
-				}
-			}
-			if err := fn(record[0], record[1]); err != nil {
-				return err
+	stream, err := r.open(ctx, s)
+	for in := bufio.NewReader(stream); err == nil; {
+		if _, err = in.Peek(1); err == io.EOF {
+			return nil
+		}
+		var record [2][]byte
+		for i := 0; i < len(record) && err == nil; i++ {
+			var size uint64
+			if size, err = binary.ReadUvarint(in); err == nil && size > maxRecordSize {
+				err = ErrDamaged
+			} else if err == nil {
+				record[i] = make([]byte, size)
+				_, err = io.ReadFull(in, record[i])
 			}
 		}
-	})
-}
-
-// readStream calls read with the bytes of a stream, and downloads some objects ahead of it.
-func (r *Reader) readStream(ctx context.Context, s Stream, read func(io.Reader) error) error {
-	in := &streamReader{}
-	for _, h := range s {
-		list, err := r.Chunk(ctx, h)
-		if err != nil {
-			return err
-		} else if len(list)%len(h) != 0 {
-			return ErrDamaged
-		}
-		for b := range slices.Chunk(list, len(h)) {
-			in.hashes = append(in.hashes, chunk.Hash(b))
+		if err == io.EOF || err == io.ErrUnexpectedEOF {
+			return fmt.Errorf("a record is cut off: %w", ErrDamaged)
+		} else if err == nil {
+			err = fn(record[0], record[1])
 		}
 	}
-	var downloads sync.WaitGroup
-	defer downloads.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	in.start = func(h chunk.Hash) <-chan download {
-		done := make(chan download, 1)
-		downloads.Go(func() {
-			data, err := r.Chunk(ctx, h)
-			done <- download{data, err}
-		})
-		return done
+	return err
+}
+
+// open returns a reader for the bytes of a stream.
+func (r *Reader) open(ctx context.Context, s Stream) (io.Reader, error) {
+	list, err := io.ReadAll(&chunksReader{ctx: ctx, reader: r, hashes: s})
+	if err != nil || len(list)%len(chunk.Hash{}) != 0 {
+		return nil, cmp.Or(err, ErrDamaged)
 	}
-	return read(in)
+	in := &chunksReader{ctx: ctx, reader: r}
+	for b := range slices.Chunk(list, len(chunk.Hash{})) {
+		in.hashes = append(in.hashes, chunk.Hash(b))
+	}
+	return in, nil
 }
 
-type download struct {
-	data []byte
-	err  error
+// chunksReader reads the concatenation of chunks, and downloads several at once.
+type chunksReader struct {
+	ctx    context.Context
+	reader *Reader
+	hashes []chunk.Hash // not yet downloaded
+	ready  [][]byte
 }
 
-// streamReader reads the concatenation of chunks.
-type streamReader struct {
-	hashes  []chunk.Hash // not yet started
-	start   func(chunk.Hash) <-chan download
-	started []<-chan download
-	current download
-}
-
-func (s *streamReader) Read(p []byte) (int, error) {
-	for len(s.current.data) == 0 && s.current.err == nil {
-		for ; len(s.hashes) > 0 && len(s.started) < parallelObjects; s.hashes = s.hashes[1:] {
-			s.started = append(s.started, s.start(s.hashes[0]))
-		}
-		if len(s.started) == 0 {
+func (c *chunksReader) Read(p []byte) (int, error) {
+	if len(c.ready) == 0 {
+		if len(c.hashes) == 0 {
 			return 0, io.EOF
 		}
-		s.current, s.started = <-s.started[0], s.started[1:]
+		downloads, ctx := errgroup.WithContext(c.ctx)
+		batch := make([][]byte, min(len(c.hashes), parallelObjects))
+		for i := range batch {
+			downloads.Go(func() (err error) {
+				batch[i], err = c.reader.Chunk(ctx, c.hashes[i])
+				return err
+			})
+		}
+		if err := downloads.Wait(); err != nil {
+			return 0, err
+		}
+		c.ready, c.hashes = batch, c.hashes[len(batch):]
 	}
-	n := copy(p, s.current.data)
-	s.current.data = s.current.data[n:]
-	return n, s.current.err
+	n := copy(p, c.ready[0])
+	if c.ready[0] = c.ready[0][n:]; len(c.ready[0]) == 0 {
+		c.ready = c.ready[1:]
+	}
+	return n, nil
 }

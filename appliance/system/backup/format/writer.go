@@ -76,16 +76,9 @@ func (w *Writer) Reuse(h chunk.Hash) bool {
 	return false
 }
 
-// PutChunk adds a chunk to the snapshot. It calls read only if the store lacks the chunk, trusts the
-// result to have the hash h, and does not retain it. It is safe for concurrent use.
-func (w *Writer) PutChunk(h chunk.Hash, read func() ([]byte, error)) error {
-	if w.Reuse(h) {
-		return nil
-	}
-	data, err := read()
-	if err != nil {
-		return err
-	}
+// PutChunk uploads a chunk that [Writer.Reuse] has not found, and adds it to the snapshot. It trusts
+// data to have the hash h, and does not retain it. It is safe for concurrent use.
+func (w *Writer) PutChunk(h chunk.Hash, data []byte) error {
 	name, buf := w.objects[0].names.sum(h[:]), w.buffers.Get().(*[]byte)
 	defer w.buffers.Put(buf)
 	*buf = w.objects[0].seal(*buf, data, name[:])
@@ -143,7 +136,7 @@ func (w *Writer) putPieces(pieces iter.Seq[[]byte]) (hashes []chunk.Hash, _ erro
 			h := chunk.Sum(data)
 			if hashes = append(hashes, h); !w.Reuse(h) {
 				data := slices.Clone(data)
-				uploads.Go(func() error { return w.PutChunk(h, func() ([]byte, error) { return data, nil }) })
+				uploads.Go(func() error { return w.PutChunk(h, data) })
 			}
 		}
 	}
@@ -166,13 +159,13 @@ func (w *Writer) Commit(s Snapshot, index Index) (Snapshot, error) {
 		return s, err
 	}
 	for i := range Buckets {
-		live := w.added.Bucket(i)
+		live := w.names.Bucket(i)[:0]
 		for at, name := range w.names.Bucket(i) {
 			if w.isNeeded[i][at] {
 				live = append(live, name)
 			}
 		}
-		w.names.SetBucket(i, slices.Clone(live))
+		w.names.SetBucket(i, slices.Concat(live, w.added.Bucket(i)))
 		w.added.SetBucket(i, nil)
 	}
 	w.uploaded.Add(int64(len(header)))
@@ -180,16 +173,16 @@ func (w *Writer) Commit(s Snapshot, index Index) (Snapshot, error) {
 }
 
 // Verify downloads and decrypts up to n random objects of the committed snapshot. It returns how
-// many it has checked, and how many of those were missing or damaged.
-func (w *Writer) Verify(n int) (checked, bad int, _ error) {
+// many of them were missing or damaged.
+func (w *Writer) Verify(n int) (bad int, _ error) {
 	var failures atomic.Int64
 	downloads, ctx := errgroup.WithContext(w.ctx)
 	downloads.SetLimit(4)
 	left := w.names.Len()
 	for name := range w.names.All() {
 		// This selects each name with the same probability.
-		if rand.IntN(left) < n-checked && ctx.Err() == nil {
-			checked++
+		if rand.IntN(left) < n && ctx.Err() == nil {
+			n--
 			downloads.Go(func() error {
 				ok, err := w.isIntact(ctx, name)
 				if !ok {
@@ -201,9 +194,9 @@ func (w *Writer) Verify(n int) (checked, bad int, _ error) {
 		left--
 	}
 	if err := errors.Join(downloads.Wait(), w.ctx.Err()); err != nil {
-		return 0, 0, err
+		return 0, err
 	}
-	return checked, int(failures.Load()), nil
+	return int(failures.Load()), nil
 }
 
 func (w *Writer) isIntact(ctx context.Context, name Name) (bool, error) {
@@ -211,11 +204,8 @@ func (w *Writer) isIntact(ctx context.Context, name Name) (bool, error) {
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrDamaged) {
 		return false, nil
 	}
-	buf := w.buffers.Get().(*[]byte)
-	defer w.buffers.Put(buf)
 	return err == nil && slices.ContainsFunc(w.objects, func(key objectKey) bool {
-		*buf = append((*buf)[:0], sealed...)
-		_, ok := key.open(*buf, name[:])
+		_, ok := key.open(slices.Clone(sealed), name[:])
 		return ok
 	}), err
 }

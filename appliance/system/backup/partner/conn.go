@@ -63,6 +63,7 @@ type Conn struct {
 	window   *semaphore.Weighted
 	calls    chan *call
 	putError atomic.Pointer[error] // of the first Put that has failed since Names
+	dropped  atomic.Int64
 }
 
 var _ format.Store = (*Conn)(nil)

@@ -59,9 +59,12 @@ func (c *Conn) Names(ctx context.Context) (*format.NameSet, error) {
 	c.putError.Store(nil)
 	names := c.cache.read()
 	err := c.withStream(ctx, func(s *stream) error {
-		if _, err := s.request(opNames, digests(names)); err != nil {
-			return err
-		} else if err := s.readBuckets(names, maxNames, func(int, []byte) {}); err != nil || names.Len() > maxNames {
+		reply, err := s.request(opNames, digests(names))
+		if err != nil || len(reply) < 8 {
+			return cmp.Or(err, errMalformed)
+		}
+		c.dropped.Store(int64(binary.BigEndian.Uint64(reply) % (1 << 31)))
+		if err := s.readBuckets(names, maxNames, func(int, []byte) {}); err != nil || names.Len() > maxNames {
 			return cmp.Or(err, errMalformed)
 		}
 		return nil
@@ -72,6 +75,9 @@ func (c *Conn) Names(ctx context.Context) (*format.NameSet, error) {
 	c.cache.rewrite(func(i int, _ []format.Name) []format.Name { return names.Bucket(i) })
 	return names, nil
 }
+
+// Dropped returns how many objects the partner had ever found damaged or missing, as of [Conn.Names].
+func (c *Conn) Dropped() int64 { return c.dropped.Load() }
 
 // Commit implements [format.Store]. For a bucket that this box can predict from the cache and live, it
 // sends one bit for each object.

@@ -25,7 +25,7 @@ const (
 	opPut        // takes a name and an object
 	opGet        // takes a name, and returns the object
 	opHeaders    // returns their number; one reply for each and a last reply follow
-	opNames      // takes the digests of all buckets; one frame for each and a last reply follow
+	opNames      // takes the digests of all buckets; a reply with the count of dropped objects, one frame for each and a last reply follow
 	opCommit     // takes a header and returns the digests; the sender's frame for each and a last reply follow
 	opReplaceKey // takes the next sending key
 )

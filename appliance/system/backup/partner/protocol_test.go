@@ -21,6 +21,7 @@ import (
 
 	"redhen/appliance/i18n"
 	"redhen/appliance/system/backup/format"
+	"redhen/appliance/system/backup/store"
 	"redhen/provision/ident"
 	"redhen/provision/ident/identtest"
 	"redhen/provision/p2p/p2ptest"
@@ -53,6 +54,7 @@ type nameStore struct {
 
 func (s *nameStore) Get(context.Context, format.Name) ([]byte, error) { return nil, fs.ErrNotExist }
 func (s *nameStore) Headers(context.Context) ([][]byte, error)        { return [][]byte{{1}, {}}, nil }
+func (s *nameStore) Dropped() int64                                   { return 7 }
 func (s *nameStore) Maintain(context.Context) error                   { return nil }
 
 func (s *nameStore) Names(context.Context) (*format.NameSet, error) {
@@ -107,8 +109,8 @@ func TestConn_IdleNightWithOverAMillionObjectsMovesUnder2MB(t *testing.T) {
 		}
 		want := digests(held.names)
 		held.mu.Unlock()
-		if got := testkit.Value(c.Names(t.Context())); !bytes.Equal(digests(got), want) {
-			t.Fatal("the list is wrong")
+		if got := testkit.Value(c.Names(t.Context())); !bytes.Equal(digests(got), want) || c.Dropped() != 7 {
+			t.Fatal("the list or the count of dropped objects is wrong")
 		}
 		for name := range namesUpTo(20).All() {
 			live.Add(name)
@@ -136,7 +138,8 @@ func TestConn_IgnoresADamagedCache(t *testing.T) {
 		raw[len(raw)/2] ^= 1
 		testkit.Must(t, os.WriteFile(path, raw[:len(raw)*3/4], 0o600))
 		testkit.Must(t, c.Commit(t.Context(), []byte("header"), namesUpTo(50)))
-		if got := testkit.Value(c.Names(t.Context())); !bytes.Equal(digests(got), digests(namesUpTo(50))) || ben.Stored()[0].Usage.UnusedBytes != 0 {
+		testkit.Must(t, ben.withStored(ben.Stored()[0].ID, func(_ *client, _ *holding, d *store.Dir) error { return d.KeepOnlyNewest(t.Context()) }))
+		if got := testkit.Value(c.Names(t.Context())); !bytes.Equal(digests(got), digests(namesUpTo(50))) {
 			t.Errorf("%d names, %+v", got.Len(), ben.Stored())
 		}
 	})

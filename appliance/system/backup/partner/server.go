@@ -75,6 +75,7 @@ type session struct {
 	dir     interface {
 		format.Store
 		Maintain(context.Context) error
+		Dropped() int64
 	}
 	*stream
 	key ident.BoxID
@@ -164,7 +165,7 @@ func (s *session) withNames(ctx context.Context, fn func(*format.NameSet) error)
 
 // sendNames lists the buckets whose digests differ from the sender's.
 func (s *session) sendNames(names *format.NameSet, theirs []format.Name) error {
-	s.writeReply(nil, nil)
+	s.writeReply(binary.BigEndian.AppendUint64(nil, uint64(s.dir.Dropped())), nil)
 	for i, digest := range theirs {
 		if digest == names.Digest(i) {
 			s.write(sameBucket, nil)

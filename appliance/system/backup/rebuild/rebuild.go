@@ -80,6 +80,10 @@ func OpenDir(ctx context.Context, dir string, code format.Code) (newest *Backup,
 // Newest returns the newest snapshot.
 func (b *Backup) Newest() format.Snapshot { return b.Snapshots[len(b.Snapshots)-1] }
 
+// KeysFor returns the keys for reading a snapshot. An object that was replaced after damage may have a
+// later key than the snapshot.
+func (b *Backup) KeysFor(s format.Snapshot) format.Keys { return slices.Concat(s.Keys, b.keys()) }
+
 // keys returns the keys of all snapshots.
 func (b *Backup) keys() format.Keys {
 	return slices.MaxFunc(b.Snapshots, func(x, y format.Snapshot) int { return len(x.Keys) - len(y.Keys) }).Keys

@@ -127,6 +127,7 @@ func (b Box) Prepare(ctx context.Context, c *Circle, r Request) error {
 	} else if j.SyncedBytes = old.SyncedBytes; old.Snapshot.Time.Equal(c.Snapshot.Time) && old.Snapshot.Sequence == c.Snapshot.Sequence {
 		j.SyncedChunks = old.SyncedChunks
 	}
+	j.Snapshot.Keys = c.backup.KeysFor(c.Snapshot)
 	for _, s := range c.view().Spaces() {
 		if p, _ := c.view().Placement(s.ID); p.EraFirstReplica != 0 && p.ReplicaIDOnBox(c.box) != 0 {
 			j.Spaces = append(j.Spaces, stagedSpace{s.ID, cmp.Or(s.Title, s.Name), p.EraFirstReplica, p.Era})

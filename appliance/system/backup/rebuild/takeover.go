@@ -57,7 +57,7 @@ func (b *Backup) ReadCircle(ctx context.Context, s format.Snapshot) (_ *Circle, 
 	if s.FormatLevel > layout.FormatLevel {
 		return nil, refusal("rebuild.error.too-new")
 	}
-	c, reader := &Circle{Snapshot: s, backup: b}, format.NewReader(b.Source, s.Keys)
+	c, reader := &Circle{Snapshot: s, backup: b}, format.NewReader(b.Source, b.KeysFor(s))
 	c.layer = kv.NewLayer(kv.EmptyReader{})
 	if c.index, err = reader.Index(ctx, s); err == nil {
 		err = reader.Records(ctx, c.index.Circle, func(key, value []byte) error { c.layer.Put(key, value); return nil })

@@ -98,8 +98,8 @@ func (d *Dir) removeAll(ctx context.Context, isExpiredSnapshot func(snapshot) bo
 // hasLostTooMuch reports whether the newest snapshot lacks so much that pruning must wait for a
 // keeper. It looks at the objects of each past day separately, so a sender gains nothing by first
 // adding junk. Too much is over a fifth of those that are still stored, or, against slow removal,
-// over half of those of a day in the last year. Less than 1 % of the newest snapshot never is, and
-// neither is a small loss unless the snapshot has also shrunk by half. It updates PeakBytes.
+// over half of those of a day in the last year. A small loss is too much only if the snapshot has also
+// shrunk by half. It updates PeakBytes.
 func (x *index) hasLostTooMuch() bool {
 	today := int(dayOf(x.Clock))
 	changes := make([]struct{ stored, lost int64 }, today+2) // from the day before
@@ -117,7 +117,7 @@ func (x *index) hasLostTooMuch() bool {
 	x.PeakBytes = max(x.PeakBytes, liveBytes)
 	var stored, lost, pruned int64
 	exceeds := func(lost, of, share int64) bool {
-		return lost*share > of && lost*100 > liveBytes && (lost > smallLossBytes || liveBytes*2 < x.PeakBytes)
+		return lost*share > of && (lost > smallLossBytes || liveBytes*2 < x.PeakBytes)
 	}
 	for n, change := range changes[:today+1] {
 		stored, lost, pruned = stored+change.stored, lost+change.lost, pruned+x.Pruned[uint16(n)]

@@ -21,7 +21,7 @@ func TestPrune_RemovesAfterThirtyDays(t *testing.T) {
 	f := newPruningFixture(t, Config{})
 	f.backUpEvery(day, 29, span{1, 8})
 	want(t, "snapshots", f.checkSnapshots(), 31)
-	want(t, "unused bytes", f.Usage().UnusedBytes, 4416)
+	want(t, "the object remains for 30 days", f.has(0), true)
 	f.reopen()
 	f.backUpEvery(day, 1, span{1, 8})
 	want(t, "snapshots", f.checkSnapshots(), 31)
@@ -94,6 +94,22 @@ func TestPrune_HoldsAgainstAHostileSender(t *testing.T) {
 		f.backUpEvery(31*day, 3, span{0, 24})
 		f.backUpEvery(31*day, 3, span{4, 24})
 		want(t, "the data remains", f.has(0), true)
+	})
+	t.Run("inflating a thousandfold", func(t *testing.T) {
+		x := &index{}
+		commit := func(s span) {
+			needed := &format.NameSet{}
+			for n := s.from; n < s.to; n++ {
+				needed.Add(nameOf(n))
+				x.add(newObject(nameOf(n), format.MaxObjectSize))
+			}
+			x.record(snapshot{Clock: x.Clock + day}, needed)
+		}
+		commit(span{0, 2})
+		commit(span{0, 2000})
+		want(t, "held after the growth", x.hasLostTooMuch(), false)
+		commit(span{2, 2000})
+		want(t, "held after the loss", x.hasLostTooMuch(), true)
 	})
 	t.Run("removing slowly", func(t *testing.T) {
 		f := newFixture(t, Config{IsOftenAway: true})

@@ -123,13 +123,9 @@ func (d *Dir) scanPrefix(ctx context.Context, prefix byte, discardsUnknown bool)
 // recount computes the usage from the index.
 func (d *Dir) recount() {
 	x := d.index
-	var total, unusedBytes, objects int64
+	var total, objects int64
 	for o := range x.all() {
-		cost := d.fileSystem.cost(o.size())
-		total, objects = total+cost, objects+1
-		if o.state == unused || o.state == released {
-			unusedBytes += cost
-		}
+		total, objects = total+d.fileSystem.cost(o.size()), objects+1
 	}
 	for _, s := range x.Snapshots {
 		total += d.fileSystem.cost(s.Size)
@@ -138,5 +134,5 @@ func (d *Dir) recount() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	u := &d.status.Usage
-	u.Bytes, u.UnusedBytes, u.Objects, u.Snapshots, u.HasLostTooMuch = total, unusedBytes, objects, len(x.Snapshots), hasLost
+	u.Bytes, u.Objects, u.Snapshots, u.HasLostTooMuch = total, objects, len(x.Snapshots), hasLost
 }

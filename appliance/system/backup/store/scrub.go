@@ -24,7 +24,7 @@ func (d *Dir) Scrub(ctx context.Context) error { return d.scrub(ctx, 256) }
 
 // scrub checks the headers and the prefixes that are due, but at least the given number.
 func (d *Dir) scrub(ctx context.Context, atLeast int) error {
-	err := d.exclusively(ctx, false, func() error { return d.scrubHeaders(ctx) })
+	err := d.exclusively(ctx, false, d.scrubHeaders)
 	d.mu.Lock()
 	first, due := int(d.status.NextScrub), max(d.status.ScrubsDue, atLeast)
 	d.mu.Unlock()
@@ -37,27 +37,17 @@ func (d *Dir) scrub(ctx context.Context, atLeast int) error {
 	if done == 0 {
 		return err
 	}
-	return cmp.Or(err, d.updateStatus(func(s *status) {
-		s.NextScrub, s.ScrubsDue = byte(first+done), max(s.ScrubsDue-done, 0)
-		if first+done >= 256 {
-			s.LastScrub = d.cfg.Now()
-		}
-	}))
+	return cmp.Or(err, d.updateStatus(func(s *status) { s.NextScrub, s.ScrubsDue = byte(first+done), max(s.ScrubsDue-done, 0) }))
 }
 
-func (d *Dir) scrubHeaders(ctx context.Context) error {
-	hasDropped := false
-	for _, s := range d.index.Snapshots {
-		isDropped, err := d.dropFileIfDamaged(d.headerPath(s.Number), format.MaxHeaderSize)
-		if err != nil {
-			return err
-		}
-		hasDropped = hasDropped || isDropped
-	}
-	if hasDropped {
-		return d.scan(ctx, false)
-	}
-	return nil
+func (d *Dir) scrubHeaders() (err error) {
+	d.index.Snapshots = slices.DeleteFunc(d.index.Snapshots, func(s snapshot) bool {
+		isDropped, dropErr := d.dropFileIfDamaged(d.headerPath(s.Number), format.MaxHeaderSize)
+		err = cmp.Or(err, dropErr)
+		return isDropped
+	})
+	d.recount()
+	return err
 }
 
 func (d *Dir) scrubPrefix(ctx context.Context, prefix byte) error {

@@ -44,30 +44,28 @@ type Config struct {
 	// below the mount point of a missing disk.
 	MustExist bool
 	FS        vfs.FS // nil means the operating system's; only that is locked against other writers
-	// MaxBytes is the quota of disk space, and 0 means none. MaxObjects bounds the memory, at 24 bytes
-	// for each object. With a quota, it defaults to 100,000 plus one for each 256 KiB.
-	MaxBytes, MaxObjects int64
-	MinFreeBytes         int64 // Put leaves this much of the disk free
+	// MaxBytes is the quota of disk space, and 0 means none. A quota also bounds the memory: it allows
+	// 100,000 objects plus one for each 256 KiB.
+	MaxBytes     int64
+	MinFreeBytes int64 // Put leaves this much of the disk free
 	// IsOftenAway lets the whole time between two commits count for pruning, as a disk needs that is
 	// plugged in once a month. Otherwise at most three days count.
 	IsOftenAway bool
 	// MaxScrubTime makes [Dir.Maintain] leave the rest for its next call. 0 means no limit.
 	MaxScrubTime time.Duration
-	// Uptime returns the total running time of the box. Without it, only the running time of this
-	// process counts for pruning. Now is the wall clock, and defaults to time.Now.
+	// Uptime returns the total running time of the box. Without it, nothing expires. Now is the wall
+	// clock, and defaults to time.Now.
 	Uptime func() time.Duration
 	Now    func() time.Time
 }
 
 // Usage describes the content of a store.
 type Usage struct {
-	Bytes       int64 // disk space, in whole blocks
-	UnusedBytes int64 // the part of Bytes that only earlier snapshots need
-	Objects     int64
-	Snapshots   int
-	LastCommit  time.Time
-	LastScrub   time.Time // when all objects had last been read
-	Dropped     int64     // the number of files that were ever found damaged, or missing although needed
+	Bytes      int64 // disk space, in whole blocks
+	Objects    int64
+	Snapshots  int
+	LastCommit time.Time
+	Dropped    int64 // the number of files that were ever found damaged, or missing although needed
 	// Nothing is pruned while one of the following is true.
 	KeepsEverything bool // see [Dir.SetKeepEverything]
 	IsSuspended     bool // after [Dir.SuspendPruning] or the loss of the status file, until [Dir.ConfirmPruning]
@@ -107,15 +105,13 @@ type Dir struct {
 	batchBytes int64
 }
 
-var processStart = time.Now()
-
 // Open opens or creates a store. The error wraps [ErrBusy] while another Dir has it open.
 func Open(cfg Config) (*Dir, error) {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
 	if cfg.Uptime == nil {
-		cfg.Uptime = func() time.Duration { return time.Since(processStart) }
+		cfg.Uptime = func() time.Duration { return 0 }
 	}
 	d := &Dir{Reader: Reader{cmp.Or[vfs.FS](cfg.FS, vfs.OS{}), cfg.Dir}, cfg: cfg}
 	if _, err := d.headerNumbers(); cfg.MustExist && errors.Is(err, fs.ErrNotExist) {
@@ -165,6 +161,9 @@ func (d *Dir) Usage() Usage {
 	return d.status.Usage
 }
 
+// Dropped returns [Usage.Dropped].
+func (d *Dir) Dropped() int64 { return d.Usage().Dropped }
+
 // SetQuota changes [Config.MaxBytes]. A quota below the usage removes nothing.
 func (d *Dir) SetQuota(maxBytes int64) {
 	d.mu.Lock()
@@ -213,11 +212,13 @@ func (d *Dir) Names(ctx context.Context) (*format.NameSet, error) {
 	})
 }
 
-// Get implements [format.Source]. It drops a damaged object, so that the next run replaces it.
+// Get implements [format.Source]. It drops a damaged object, so that the next run replaces it,
+// and makes the next [Dir.Maintain] look for more damage in all objects.
 func (d *Dir) Get(ctx context.Context, name format.Name) ([]byte, error) {
 	data, err := d.Reader.Get(ctx, name)
 	if isDamaged(err) {
 		_ = d.dropIfDamaged(ctx, name) // the damage is the error that matters
+		_ = d.updateStatus(func(s *status) { s.ScrubsDue = 256 })
 	}
 	return data, err
 }
@@ -295,11 +296,7 @@ func (d *Dir) reserve(size int64) error {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	maxObjects := d.cfg.MaxObjects
-	if d.cfg.MaxBytes > 0 {
-		maxObjects = cmp.Or(maxObjects, 100_000+d.cfg.MaxBytes/(256<<10))
-	}
-	if d.cfg.MaxBytes > 0 && d.status.Bytes+cost > d.cfg.MaxBytes || maxObjects > 0 && d.status.Objects >= maxObjects {
+	if quota := d.cfg.MaxBytes; quota > 0 && (d.status.Bytes+cost > quota || d.status.Objects >= 100_000+quota/(256<<10)) {
 		return fmt.Errorf("quota of %s: %w", d.dir, format.ErrFull)
 	}
 	d.status.Bytes, d.status.Objects = d.status.Bytes+cost, d.status.Objects+1

@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 	"redhen/appliance/system/backup/format"
 	"redhen/provision/testtier"
 	"redhen/provision/testtier/testkit"
+	"redhen/raftnode/storage/chunk"
 )
 
 func wantError(t testing.TB, got, want error) {
@@ -78,15 +80,16 @@ func TestDir_ReplacesNothingAndRefusesIncompleteCommits(t *testing.T) {
 }
 
 func TestDir_QuotaCountsBlocksAndObjects(t *testing.T) {
-	f := newFixture(t, Config{MaxBytes: 50_000, MaxObjects: 20})
+	f := newFixture(t, Config{MaxBytes: 50_000})
 	f.size = 10
 	f.backUp(span{0, 5})
 	wantError(t, f.try(span{0, 100}), format.ErrFull)
 	want(t, "objects", f.checkNames(), 10) // and one header, at 4,416 bytes each
 	wantError(t, f.try(span{0, 5}), format.ErrFull)
 	f.SetQuota(1 << 30)
-	wantError(t, f.try(span{0, 100}), format.ErrFull)
-	want(t, "objects", f.checkNames(), 20)
+	f.status.Objects = 100_000 + 4096 - 1
+	testkit.Must(t, f.Put(ctx, nameOf(98), nil))
+	wantError(t, f.Put(ctx, nameOf(99), nil), format.ErrFull)
 	want(t, "snapshots", f.checkSnapshots(), 1)
 }
 
@@ -115,11 +118,14 @@ func TestDir_DropsDamagedObjectsForTheNextRun(t *testing.T) {
 	_, err := f.Get(ctx, nameOf(0))
 	wantError(t, err, format.ErrDamaged)
 	want(t, "objects", testkit.Value(f.Names(ctx)).Len(), 5)
-	for i := range 10 { // 30 days
+	atOnce := f.clone(1)
+	testkit.Must(t, atOnce.Maintain(ctx))
+	want(t, "objects after the scrub that a damaged read causes", atOnce.checkNames(), 1)
+	f.status.ScrubsDue = 0
+	for range 10 { // 30 days
 		f.wait(3 * day)
 		f.backUp(span{0, 6})
 		testkit.Must(t, f.Maintain(ctx))
-		want(t, "a round is complete", f.Usage().LastScrub.IsZero(), i < 9)
 	}
 	want(t, "dropped", f.Usage().Dropped, 5)
 	f.backUp(span{0, 6})
@@ -240,24 +246,60 @@ func FuzzIndex(f *testing.F) {
 	})
 }
 
-// BenchmarkLargeIndex reports the memory for 1.2 million objects. An open store holds only its index.
-func BenchmarkLargeIndex(b *testing.B) {
-	heap := func() float64 {
-		var m runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&m)
-		return float64(m.HeapInuse) / (1 << 20)
+// indexOnly is a store that keeps a real index, but no files.
+type indexOnly struct {
+	format.Source
+	*index
+}
+
+func (s indexOnly) Names(context.Context) (*format.NameSet, error) {
+	names := &format.NameSet{}
+	for o := range s.all() {
+		names.Add(o.name)
 	}
+	return names, nil
+}
+
+func (s indexOnly) Put(_ context.Context, name format.Name, data []byte) error {
+	s.add(newObject(name, len(data)))
+	return nil
+}
+
+func (s indexOnly) Commit(_ context.Context, _ []byte, needed *format.NameSet) error {
+	s.record(snapshot{}, needed)
+	return nil
+}
+
+// BenchmarkLargeIndex reports the memory of a writer and a store together, for a first backup of 1.2
+// million objects and for a second one. A box sets GOGC=20 once its heap has been this large for a while.
+func BenchmarkLargeIndex(b *testing.B) {
+	var m runtime.MemStats
 	for b.Loop() {
-		before, x := heap(), &index{}
-		for n := range 1_200_000 {
-			x.add(newObject(nameOf(n), 1000))
+		x, keys := &index{}, format.NewKeys()
+		for _, run := range []string{"first", "second"} {
+			runtime.GC()
+			w, peak := testkit.Value(format.NewWriter(ctx, indexOnly{index: x}, keys)), uint64(0)
+			for n := range 1_200_000 {
+				var h chunk.Hash
+				binary.BigEndian.PutUint32(h[:], uint32(n))
+				if record := bytes.Repeat(h[:], 4); !w.Reuse(h) { // the garbage of a decoded record
+					testkit.Must(b, w.PutChunk(h, record))
+				}
+				if n%2000 == 0 {
+					runtime.ReadMemStats(&m)
+					peak = max(peak, m.HeapInuse)
+				}
+			}
+			testkit.Value(w.Commit(format.Snapshot{}, format.Index{}))
+			runtime.ReadMemStats(&m)
+			b.ReportMetric(float64(max(peak, m.HeapInuse))/(1<<20), run+"-peak-MiB")
+			runtime.GC()
+			runtime.ReadMemStats(&m)
+			b.ReportMetric(float64(m.HeapAlloc)/(1<<20), run+"-live-MiB")
+			runtime.KeepAlive(w)
+			file := testkit.Value(os.Create(filepath.Join(b.TempDir(), indexFile)))
+			x = readIndex(file, testkit.Value(x.writeTo(file)))
+			file.Close()
 		}
-		b.ReportMetric(heap()-before, "MiB-after-upload")
-		file := testkit.Value(os.Create(filepath.Join(b.TempDir(), indexFile)))
-		x = readIndex(file, testkit.Value(x.writeTo(file)))
-		b.ReportMetric(heap()-before, "MiB-after-loading")
-		want(b, "the last object is known", x.has(nameOf(1_199_999)), true)
-		file.Close()
 	}
 }
