@@ -76,7 +76,7 @@ type Facts struct {
 	PublicName *facts.PublicName
 	// RelaysNearLimit lists the relays at which the circle has used 80 % of today's traffic limit.
 	RelaysNearLimit []facts.RelayLimit
-	// Backups lists the places that receive encrypted backups. The report describes them anew.
+	// Backups lists the places that receive encrypted backups. The report describes them again.
 	Backups    []status.Backup
 	BackupCode status.BackupCodeState
 	// OverduePartners and HeldPartners name the backup partners that this box stores for, and whose
