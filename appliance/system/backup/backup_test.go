@@ -308,6 +308,19 @@ func TestRun_RepeatsAfterGarbageCollectionAndListsUnreadableFiles(t *testing.T) 
 	}
 }
 
+// A restore refuses a disk that is smaller than the snapshot's size.
+func TestRun_CountsCopiesOnce(t *testing.T) {
+	b := newFakeBox(t)
+	target := b.add(Target{Kind: Directory})
+	b.write("photo", "p")
+	b.write("other photo", "o")
+	first := b.mustRun(target)
+	b.write("copy in an album", "p")
+	if second := b.mustRun(target); first.Bytes != 40_000 || second.Bytes != first.Bytes {
+		t.Errorf("two files have %d bytes, and %d with a copy", first.Bytes, second.Bytes)
+	}
+}
+
 func TestRun_CarriesOverOfflineSpaceThroughPruning(t *testing.T) {
 	b := newFakeBox(t)
 	target, photo := b.add(Target{Kind: Directory}), b.write("photo", "p")

@@ -106,12 +106,13 @@ func (p *pass) saveSpace(ctx context.Context, id ident.ShardID, level uint64) (s
 		err = p.Node.ViewStateCopy(ctx, id, func(r kv.Reader) (err error) {
 			v := catalog.View{Reader: r}
 			size, missed, err := p.saveContents(ctx, id, v.RetainedContents())
+			saved.bytes += size
 			isNew := func(f manifest.Fingerprint) bool { return !missedBefore[f] }
 			if err != nil || round < maxRounds && slices.ContainsFunc(slices.Collect(maps.Keys(missed)), isNew) {
 				missedBefore = missed
 				return err
 			}
-			if isDone, saved.bytes = true, size; len(missed) > 0 {
+			if isDone = true; len(missed) > 0 {
 				saved.unreadable = v.PathsWithContent(missed)
 				saved.unreadableFiles = max(len(saved.unreadable), len(missed)) // old versions have no path
 			}
@@ -126,8 +127,8 @@ func (p *pass) saveSpace(ctx context.Context, id ident.ShardID, level uint64) (s
 	return saved, err
 }
 
-// saveContents uploads the chunks that the target lacks. It returns the total size of the contents,
-// and those of them that the circle cannot read.
+// saveContents uploads the chunks that the target lacks. It returns the size of the contents that are
+// new to the snapshot, and those of them that the circle cannot read.
 func (p *pass) saveContents(ctx context.Context, space ident.ShardID, contents iter.Seq[manifest.Content]) (size int64, _ map[manifest.Fingerprint]bool, _ error) {
 	uploads, uploadCtx := errgroup.WithContext(ctx)
 	uploads.SetLimit(parallelChunks)
@@ -161,7 +162,9 @@ func (p *pass) saveContents(ctx context.Context, space ident.ShardID, contents i
 		return list, err
 	}
 	for c := range contents {
-		size += c.Size
+		if n := len(c.Chunks); n == 0 || !p.writer.Has(c.Chunks[0]) || !p.writer.Has(c.Chunks[n-1]) {
+			size += c.Size // a copy, as in an album, takes no room
+		}
 		for h, err := range manifest.Walk(uploadCtx, c, readList) {
 			if uploadCtx.Err() != nil {
 				return 0, nil, cmp.Or(uploads.Wait(), ctx.Err())

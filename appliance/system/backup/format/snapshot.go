@@ -29,7 +29,7 @@ type Snapshot struct {
 	CircleName  string         `json:"circle_name"`
 	// IsPartitioned means that the sender had no majority, so other houses may have had newer data.
 	IsPartitioned bool  `json:"partitioned,omitempty"`
-	Bytes         int64 `json:"bytes"` // of all content, before encryption
+	Bytes         int64 `json:"bytes"` // of all content before encryption, without most copies
 	// UnreadableFiles counts the files that the circle itself could not read.
 	UnreadableFiles int `json:"unreadable_files,omitempty"`
 	// Restore holds the secrets with which a blank box takes over the circle.

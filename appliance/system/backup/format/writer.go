@@ -61,14 +61,20 @@ func (w *Writer) Uploaded() int64 { return w.uploaded.Load() }
 
 // Reuse reports whether the store has the chunk, and if so adds it to the snapshot. It is safe for
 // concurrent use.
-func (w *Writer) Reuse(h chunk.Hash) bool {
+func (w *Writer) Reuse(h chunk.Hash) bool { return w.find(h, true) }
+
+// Has reports whether the snapshot has the chunk already. It is safe for concurrent use.
+func (w *Writer) Has(h chunk.Hash) bool { return w.find(h, false) }
+
+func (w *Writer) find(h chunk.Hash, adds bool) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, key := range w.objects {
 		name := key.names.sum(h[:])
 		if at, found := w.names.find(name); found {
-			w.isNeeded[name.Bucket()][at] = true
-			return true
+			isNeeded := &w.isNeeded[name.Bucket()][at]
+			*isNeeded = *isNeeded || adds
+			return *isNeeded
 		} else if w.added.Has(name) {
 			return true
 		}
