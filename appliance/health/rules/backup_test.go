@@ -2,6 +2,7 @@ package rules_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -62,10 +63,28 @@ func TestBackup_IsNoHouseAndIsShownOnlyToKeepers(t *testing.T) {
 	without := rules.BuildReport(f)
 	f.Backups = factsWithBackup("partner", time.Hour, status.BackupResult{}).Backups
 	r := rules.BuildReport(f)
-	if r.SafetyVerdict != without.SafetyVerdict || r.SummaryText != without.SummaryText {
+	if r.SafetyVerdict != without.SafetyVerdict {
 		t.Errorf("a backup changes the verdict to %q", r.SummaryText)
 	}
 	if len(r.VisibleTo(i18n.English(), "mia", false).Backups) != 0 || len(r.VisibleTo(i18n.English(), "ben", true).Backups) != 1 {
 		t.Error("exactly the keepers must see the backups")
+	}
+}
+
+func TestSummary_OfOneHouseNamesACompleteBackupButIsNotSafe(t *testing.T) {
+	for _, c := range []struct {
+		result status.BackupResult
+		want   string
+	}{
+		{status.BackupResult{}, "Last encrypted backup"},
+		{status.BackupResult{IsDamageLeft: true}, "only stored here"},
+		{status.BackupResult{UnreadableFiles: 1}, "only stored here"},
+	} {
+		f := healthtest.HealthyFacts(1)
+		f.Backups = factsWithBackup("partner", time.Hour, c.result).Backups
+		got := rules.BuildReport(f).OverallSummary(nil, true)
+		if !strings.Contains(got.Text, c.want) || got.Safety != status.LevelUncertain {
+			t.Errorf("with %+v, the summary is %+v, want %q and no safe level", c.result, got, c.want)
+		}
 	}
 }

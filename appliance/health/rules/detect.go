@@ -136,7 +136,11 @@ func findSingleHouse(s *ruleContext) []finding {
 	if s.hasMultipleHouses() {
 		return nil
 	}
-	return singleFinding("house", cmp.Or(s.report.House, s.Translator.Translate("this-one")))
+	f := newFinding("house", cmp.Or(s.report.House, s.Translator.Translate("this-one")))
+	if !status.LastBackupTime(s.Backups).IsZero() {
+		f.messageVariant = "backup"
+	}
+	return []finding{f}
 }
 
 func findTooFewHouses(s *ruleContext) []finding {

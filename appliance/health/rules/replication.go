@@ -18,7 +18,7 @@ func (fi *factIndex) buildReplication(sp status.Space, houses []status.House, hi
 	k := status.Replication{Now: f.Now, WantedCopies: sp.WantedCopies, SoleHolderHouse: sp.SoleHolderHouse, NoReplicaLeft: sp.Lost, NoSecondHouseFits: sp.IsTooLargeForSecondHouse(), SingleHouse: len(f.Circle.Houses) == 1, LocalDiskFull: f.DiskSpace.IsFull()}
 	k.FullHouses, k.FullHouseKeepers = sp.FullHouses, fi.listKeepers(sp.FullHouses...)
 	k.LastEviction, k.StayingHouses, k.AllEvicted = sp.LatestPendingEviction(), sp.StayingHouses, sp.AllEvicted
-	k.Repair = sp.Repair
+	k.Repair, k.LastEncryptedBackup = sp.Repair, status.LastBackupTime(f.Backups)
 	members := fi.withoutReplacedMembers(fi.shardMembers(sp.ID))
 	for _, h := range f.Circle.Houses {
 		if replica, ok := fi.houseReplica(sp.ID, h, members, houses, history); ok {

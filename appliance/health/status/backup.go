@@ -39,6 +39,17 @@ const (
 // IsPluggedIn reports whether the backup is on a disk that is plugged into the reporting box.
 func (b Backup) IsPluggedIn() bool { return b.DiskState == DiskInUse || b.DiskState == DiskRemovable }
 
+// LastBackupTime returns the time of the newest backup that has no known gaps or damage, or the zero
+// time if there is none.
+func LastBackupTime(backups []Backup) (last time.Time) {
+	for _, b := range backups {
+		if b.LastBackup.After(last) && !b.IsDamageLeft && b.UnreadableFiles+b.OfflineSpaces == 0 {
+			last = b.LastBackup
+		}
+	}
+	return last
+}
+
 // BackupResult is what the runs of a backup have found. The vault stores it, so its JSON is permanent.
 type BackupResult struct {
 	LastBackup    time.Time `json:"last_backup,omitzero"` // when the last committed run began

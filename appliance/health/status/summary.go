@@ -109,6 +109,8 @@ type Replication struct {
 	// SingleHouse is set if the circle has no other house. ReaderIsKeeper is set if the reader of
 	// the summary is a keeper and can therefore invite a box.
 	SingleHouse, ReaderIsKeeper bool
+	// LastEncryptedBackup is the result of [LastBackupTime]. It never changes the safety level.
+	LastEncryptedBackup time.Time
 }
 
 // UnknownFileCount stands for a number of files that were not counted.
@@ -263,7 +265,11 @@ func (r Replication) baseSummary(tr *i18n.Translator, subject string) Summary {
 	case n == 1 && len(s.offline) > 0: // a second house went offline before it had received all data
 		return line(LevelUncertain, "calm.growing", "where", describeLocation(tr, s.complete[0]), "house", s.offline[0].House).withNote(r.offlineNote(tr, s))
 	case n == 1 && len(r.HouseReplicas) == 1 && r.SingleHouse && r.ReaderIsKeeper && r.WantedCopies > 1:
-		c := line(LevelUncertain, "calm.alone", "where", describeLocation(tr, s.complete[0]))
+		key := "calm.alone"
+		if !r.LastEncryptedBackup.IsZero() {
+			key = "calm.alone.backup"
+		}
+		c := line(LevelUncertain, key, "where", describeLocation(tr, s.complete[0]), "when", tr.FormatRelativeTime(r.LastEncryptedBackup, r.Now))
 		c.Action = ActionInvite
 		return c
 	case n == 1:
