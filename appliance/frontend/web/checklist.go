@@ -8,6 +8,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/web/admin/encryptionui"
 	"redhen/appliance/frontend/web/recent"
+	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 )
 
@@ -25,6 +26,7 @@ type setupProgress struct {
 	OnlyViewsSharedAlbums bool // the user has no files of their own, and others share albums with them
 	HasAppUploaded        bool // an app has uploaded a file
 	HasSecondHouse        bool
+	HasBackupPartner      bool
 	CanHaveDomain         bool // this box can set up remote access
 	HasDomain             bool // remote access works, or the name is for home only and has its certificate
 	CanEncrypt            bool // all boxes run a release with disk encryption
@@ -61,7 +63,7 @@ func (p setupProgress) checklist(tr *i18n.Translator) *setupChecklist {
 			c.DoneCount++
 		}
 	}
-	add(p.IsKeeper, setupStep{tr.Translate("checklist.box"), tr.Translate("checklist.box.text"), "/invite/box", p.HasSecondHouse})
+	add(p.IsKeeper, setupStep{tr.Translate("checklist.box"), tr.Translate("checklist.box.text"), "/invite/box", p.HasSecondHouse || p.HasBackupPartner})
 	add(p.IsKeeper && p.CanHaveDomain, setupStep{tr.Translate("checklist.remote"), tr.Translate("checklist.remote.text"), "/circle/name", p.HasDomain})
 	add(true, setupStep{tr.Translate("checklist.phone"), tr.Translate("checklist.phone.text"), "/connect", p.HasAppUploaded})
 	add(p.IsKeeper || p.HasSecondHouse, setupStep{tr.Translate("checklist.card"), tr.Translate("checklist.card.text"), "", p.EmergencyCardDone})
@@ -85,6 +87,7 @@ func (q *request) loadSetupProgress(content homeContent, files recent.Files) set
 	if r, ok := q.statusReport(); ok {
 		own, _ := r.SpaceByName(q.UserSession.LoginName)
 		p.StorageAtRisk = q.isOutOfCircle() || len(own.PendingEvictions) > 0 || own.SoleHolderHouse != ""
+		p.HasBackupPartner = slices.ContainsFunc(r.Backups, func(b status.Backup) bool { return b.Kind == "partner" })
 	}
 	return p
 }

@@ -39,7 +39,7 @@ func TestRestore_BlankBoxBecomesTheCircle(t *testing.T) {
 	anna.navigate(blank.URL() + "/")
 	anna.tap("Restore from a backup")
 	anna.waitForText("@rebuild.warning")
-	anna.tap("In a folder on this computer")
+	anna.tap("In a folder on the box’s computer")
 	anna.checkPage("restore-source")
 	anna.fillFields("folder", backups, "backup-code", added.Code)
 	anna.tap("Continue")

@@ -26,6 +26,7 @@ type trashBody struct {
 	URL, RootTitle, RewindURL       string
 	CanPurge                        bool // permanent deletion is offered
 	IsSelecting                     bool // the rows have checkboxes
+	HasBackups                      bool // the circle sends encrypted backups
 	HiddenCount                     int  // items that were emptied from the trash, and that a rewind can restore
 	SelectURL                       string
 	IsProtected                     bool            // no box of the circle purges recently deleted files
@@ -72,7 +73,7 @@ func (r *pageRequest) handleTrashPage() error {
 	}
 	body.RootTitle, body.CanPurge = p.rootTitle(), body.PurgeBlockedReason == "" && p.canManage()
 	body.IsSelecting, body.SelectURL = r.R.URL.Query().Has("pick"), "?pick&from="+url.QueryEscape(cursor)
-	body.IsProtected = r.cfg.TrashPurger.ProtectsRecentContent()
+	body.IsProtected, body.HasBackups = r.cfg.TrashPurger.ProtectsRecentContent(), r.hasBackups()
 	if p.isPersonalSpace() {
 		if body.AutoPurgeEvents, err = r.cfg.Status.EarlyPurgeEvents(r.UserSession.Account, r.Translator, maxAutoPurgeEvents); err != nil {
 			return err
@@ -86,6 +87,12 @@ func (r *pageRequest) handleTrashPage() error {
 		body.Entries = append(body.Entries, p.newTrashRow(g, users[g.DeletedBy], cursor))
 	}
 	return r.Render("removed", page.Page{Title: r.Translate("removed.title"), ActiveTab: "files", Body: body, IsWide: true, ExtraStylesheet: "files.css"})
+}
+
+// hasBackups reports whether the circle sends encrypted backups, which outlast a permanent deletion.
+func (r *pageRequest) hasBackups() bool {
+	report, _ := r.cfg.Status.Report(r.R.Context()) // on error, the empty report has no backups
+	return len(report.Backups) > 0
 }
 
 // newTrashRow returns the row for an item on the page of the trash that starts at cursor.
@@ -118,7 +125,7 @@ type purgeConfirmBody struct {
 	RemainingReferences                  []remainingReference
 	FormAction, PreviewKey, BackURL      string
 	RewindURL                            string // set if a rewind can still restore what would be erased
-	ChangedSincePreview                  bool
+	ChangedSincePreview, HasBackups      bool
 	Prompt                               erasePrompt
 	CheckedKeys                          []string // the keys of RemainingReferences that the user checked before an error
 }
@@ -246,7 +253,7 @@ func (p pathRequest) renderPurgeConfirmation(preview *trash.PurgePreview, f *pag
 	n, first := len(preview.Items), preview.Items[0].Entry
 	body := purgeConfirmBody{
 		Text: p.Translate("forgood.text", "n", n), FreedSpaceText: p.Translate("forgood.frees", "bytes", p.Translator.FormatBytes(preview.MaxFreedBytes)), RemainingReferences: p.listRemainingReferences(preview),
-		FormAction: p.R.URL.RequestURI(), PreviewKey: preview.ConfirmationKey(), BackURL: p.urlFor("/removed", ""), ChangedSincePreview: changed,
+		FormAction: p.R.URL.RequestURI(), PreviewKey: preview.ConfirmationKey(), BackURL: p.urlFor("/removed", ""), ChangedSincePreview: changed, HasBackups: p.hasBackups(),
 	}
 	if body.Prompt = p.newErasePrompt(""); p.cfg.TrashPurger.ProtectsRecentContent() {
 		body.Prompt.IsOptional, body.Prompt.HintKey = true, "forgood.hint"
