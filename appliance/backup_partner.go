@@ -21,7 +21,7 @@ func (a *Appliance) openPartners() {
 	a.partners = partner.New(partner.Config{
 		BoxKey: a.boxIdentity.Key, Host: a.p2pHost, Transport: a.peerTransport, Logger: a.log,
 		StateFile: filepath.Join(a.dataPath, statedir.PartnersFile), Dir: filepath.Join(a.cfg.StateDir, statedir.PartnerBackupsDir),
-		Name: a.nameForPartners, Disk: a.diskForPartners, Uptime: a.totalUptime, SaveTarget: a.savePartnerTarget,
+		Name: a.nameForPartners, Disk: a.diskForPartners, Uptime: a.totalUptime, SaveTarget: a.savePartnerTarget, MarkTargetLost: a.markPartnerTargetLost,
 	})
 }
 
@@ -85,6 +85,16 @@ func (a *Appliance) savePartnerTarget(ctx context.Context, name string, r partne
 	return err
 }
 
+// markPartnerTargetLost implements [partner.Config.MarkTargetLost].
+func (a *Appliance) markPartnerTargetLost(ctx context.Context, storedID string) error {
+	for _, t := range a.backups.Targets() {
+		if r := (partner.Remote{}); json.Unmarshal(t.Partner, &r) == nil && r.StoredID == storedID {
+			return a.backups.MarkLost(ctx, t, partner.ErrReplaced)
+		}
+	}
+	return nil
+}
+
 // dialPartner opens a partner's target. The box that runs the backup first replaces a sending key that
 // a stolen box, or one that has split off, may know.
 func (a *Appliance) dialPartner(ctx context.Context, t backup.Target, isRun bool) (format.Store, func() error, error) {
@@ -102,7 +112,9 @@ func (a *Appliance) dialPartner(ctx context.Context, t backup.Target, isRun bool
 		}
 	}
 	c, err := a.partners.Dial(ctx, t.Name, r)
-	if err != nil {
+	if err != nil && t.History.ErrorCode == partner.CodeReplaced { // the box is still dialled, because it may turn up
+		return nil, nil, partner.ErrReplaced
+	} else if err != nil {
 		return nil, nil, err
 	}
 	return c, c.Close, nil

@@ -106,6 +106,13 @@ func (s *Service) Update(ctx context.Context, id string, change func(*Target)) e
 	})
 }
 
+// MarkLost notes that all backups at a target are gone, and why.
+func (s *Service) MarkLost(ctx context.Context, t Target, why error) error {
+	h := History{Revision: t.History.Revision + 1}
+	setError(&h.BackupResult, why)
+	return s.Update(ctx, t.ID, func(t *Target) { t.History = h })
+}
+
 // Remove ends the backups to a target on behalf of the keeper by. It deletes nothing there.
 func (s *Service) Remove(ctx context.Context, id string, by ident.AccountID) error {
 	t, err := s.Find(id)

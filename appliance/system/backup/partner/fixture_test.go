@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -46,6 +47,8 @@ type box struct {
 	host    *p2ptest.Box
 	stop    func()
 	targets sync.Map // the Remote for each partner's name
+
+	failingSaves atomic.Int32 // how many of the next calls of SaveTarget fail
 }
 
 func startBox(t *testing.T, name string, m *p2ptest.Machine) *box {
@@ -62,9 +65,13 @@ func (b *box) start() {
 		Name: func() string { return b.name },
 		Disk: func() (limit, free, reserve int64) { return 9 * gigabyte, 6 * gigabyte, 1_000_000 },
 		SaveTarget: func(_ context.Context, name string, r Remote, _ bool) error {
+			if b.failingSaves.Add(-1) >= 0 {
+				return errors.New("the circle has no majority")
+			}
 			b.targets.Store(name, r)
 			return nil
 		},
+		MarkTargetLost: func(context.Context, string) error { return nil },
 	})
 	var wg sync.WaitGroup
 	ctx, cancel := context.WithCancel(context.Background())

@@ -36,6 +36,7 @@ type greeting struct {
 	WantsRoom  bool        `json:"wants,omitempty"` // from the inviter
 	StoredID   string      `json:"id,omitempty"`    // from the inviter
 	IsReadOnly bool        `json:"read,omitempty"`  // from the joiner
+	IsBlank    bool        `json:"blank,omitempty"` // from a joiner that is in no circle
 }
 
 func (g greeting) write(w io.Writer) error {
@@ -72,11 +73,8 @@ type Offer struct {
 	Name       string // replaces the name that the partner gives
 }
 
-// Offer issues a ticket for a new partner. Only the result contains the ticket's secret.
+// Offer issues a ticket for a new partner of a box in a circle. Only the result contains the ticket's secret.
 func (s *Service) Offer(ctx context.Context, o Offer) (ticket.Ticket, error) {
-	if s.cfg.Name() == "" {
-		return ticket.Ticket{}, pair.ErrNoCircle
-	}
 	if o.QuotaBytes != 0 || !o.WantsRoom {
 		if err := s.checkRoom(o.QuotaBytes, 0); err != nil {
 			return ticket.Ticket{}, err
@@ -154,15 +152,16 @@ func (s *Service) servePairing(h *host, guest ident.BoxID, stream p2p.Stream) {
 	}
 }
 
-// finishAsInviter grants what both sides have approved. The caller must hold s.mu.
+// finishAsInviter grants what both sides have approved.
 func (s *Service) finishAsInviter(st *state, p *pairing, theirs greeting) error {
 	p.end(StageDone)
 	switch c := st.client(p.StoredID); {
-	case p.IsRestore && c == nil:
+	case p.IsRestore && c == nil, st.hasKey(p.Sender, p.StoredID):
 		p.end(StageCancelled)
+		return nil
 	case p.IsRestore && !p.IsReadOnly:
-		c.Key, c.NextKey = p.Sender, ""
-		return s.holdingLocked(*c).use((*store.Dir).SuspendPruning)
+		c.Key, c.NextKey, p.IsUnsaved = p.Sender, "", theirs.IsBlank
+		return s.holdingOf(*c).use((*store.Dir).SuspendPruning)
 	case !p.IsRestore && p.QuotaBytes > 0:
 		st.Clients = append(st.Clients, client{ID: p.StoredID, Name: p.PartnerName, QuotaBytes: p.QuotaBytes, Key: p.Sender, PairedAt: time.Now()})
 	}

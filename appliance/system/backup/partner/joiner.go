@@ -20,9 +20,8 @@ import (
 
 // JoinOptions holds the optional arguments of [Service.Join].
 type JoinOptions struct {
-	Address string // HOST or HOST:PORT of the inviter's storing host
-	// IsGift approves in advance with ReturnBytes. The pairing begins once the box is in a circle.
-	IsGift      bool
+	Address     string // HOST or HOST:PORT of the inviter's storing host
+	IsGift      bool   // approves in advance with ReturnBytes; the pairing waits for a circle
 	ReturnBytes int64
 }
 
@@ -35,9 +34,6 @@ func (s *Service) Join(ticketText string, o JoinOptions) (id string, err error) 
 		if p.Address = a.String(); err != nil {
 			return "", err
 		}
-	}
-	if !o.IsGift && s.cfg.Name() == "" {
-		return "", pair.ErrNoCircle
 	}
 	return s.startJoining(ticketText, p)
 }
@@ -73,7 +69,7 @@ func (s *Service) join(ctx context.Context, started pairing) {
 	t, _ := ticket.ParseAny(started.Ticket) // startJoining has written it
 	var h *host
 	for ctx.Err() == nil {
-		changed, st := s.Changed(), s.snapshot()
+		st, changed := s.watch()
 		p := st.pairing(started.ID)
 		if p == nil || !p.isOpen() {
 			return
@@ -106,7 +102,7 @@ func (s *Service) join(ctx context.Context, started pairing) {
 
 // greet tells the inviter how far this side is, and applies the answer.
 func (s *Service) greet(ctx context.Context, h *host, t ticket.Ticket, p pairing) (err error) {
-	own := greeting{Stage: p.Stage, Name: s.cfg.Name(), Sender: s.sendingKey(p.ID).BoxID(), IsReadOnly: p.IsReadOnly}
+	own := greeting{Stage: p.Stage, Name: s.cfg.Name(), Sender: s.sendingKey(p.ID).BoxID(), IsReadOnly: p.IsReadOnly, IsBlank: s.cfg.Name() == ""}
 	if p.Stage == StageApproved && p.WantsRoom && p.ReturnBytes > 0 {
 		if own.Store, err = s.ownEndpoint(ctx); err != nil {
 			return err
@@ -138,6 +134,8 @@ func (s *Service) greet(ctx context.Context, h *host, t ticket.Ticket, p pairing
 			p.PartnerName, p.StoredID = cmp.Or(theirs.Name, t.InviterID.Short()), theirs.StoredID
 			p.QuotaBytes, p.WantsRoom = theirs.RoomBytes, theirs.WantsRoom && !p.IsRestore
 			p.meet(t.InviterID, own.Sender)
+		case own.RoomBytes > 0 && (st.hasKey(theirs.Sender, "") || slices.ContainsFunc(st.Clients, func(c client) bool { return c.ID == newStoredID(p.ID) })):
+			p.end(StageCancelled) // the inviter has chosen the key or the ID of another store
 		case own.Stage == StageApproved && theirs.Stage == StageDone:
 			s.finishAsJoiner(st, p, t, own, theirs)
 		}
@@ -170,14 +168,12 @@ func (s *Service) DialForRestore(ctx context.Context, ticketText string, isReadO
 		return nil, err
 	}
 	for began := time.Now(); ; {
-		changed, st := s.Changed(), s.snapshot()
+		st, changed := s.watch()
 		p := st.pairing(id)
 		if p == nil {
 			return nil, ErrExpired
 		}
-		view := p.Pairing
-		view.Diagnosis = s.diagnose(*p)
-		if progress(view); p.Err() != nil {
+		if progress(p.Pairing); p.Err() != nil {
 			return nil, p.Err()
 		} else if p.Stage == StageDone {
 			return s.Dial(ctx, p.PartnerName, *p.Target)
@@ -186,6 +182,7 @@ func (s *Service) DialForRestore(ctx context.Context, ticketText string, isReadO
 		}
 		select {
 		case <-ctx.Done():
+			_ = s.Cancel(id) // otherwise a later approval would still revoke the old key
 			return nil, ctx.Err()
 		case <-changed:
 		case <-time.After(10 * time.Second):

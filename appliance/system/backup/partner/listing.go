@@ -18,37 +18,32 @@ import (
 // use is checked against the partner's digests, so all errors are ignored.
 type nameCache struct{ dir string }
 
-// rewrite replaces each bucket in turn with the result of update, which may retain its argument.
-func (c nameCache) rewrite(update func(bucket int, cached []format.Name) []format.Name) {
-	var old, next *os.File // all methods of a nil file return an error
-	path := filepath.Join(c.dir, "names")
+// read calls fn with each bucket in turn. fn may retain the names.
+func (c nameCache) read(fn func(bucket int, cached []format.Name)) {
+	var f *os.File // all methods of a nil file return an error
 	if c.dir != "" {
-		old, _ = os.Open(path)
-		next, _ = os.Create(path + statedir.SuffixNew)
+		f, _ = os.Open(filepath.Join(c.dir, "names"))
 	}
-	defer old.Close()
-	r, w := bufio.NewReader(old), bufio.NewWriterSize(next, 64<<10)
+	defer f.Close()
+	r := bufio.NewReader(f)
 	for i := range format.Buckets {
 		frame, _ := wire.ReadFrame(r, maxFrameSize)
-		_ = wire.WriteFrame(w, encodeNames(update(i, decodeNames(frame))))
-	}
-	if errors.Join(w.Flush(), next.Close()) == nil {
-		_ = os.Rename(next.Name(), path)
+		fn(i, decodeNames(frame))
 	}
 }
 
-// read returns the cached names.
-func (c nameCache) read() *format.NameSet {
-	names := &format.NameSet{}
-	if f, err := os.Open(filepath.Join(c.dir, "names")); err == nil {
-		defer f.Close()
-		r := bufio.NewReader(f)
-		for i := range format.Buckets {
-			frame, _ := wire.ReadFrame(r, maxFrameSize)
-			names.SetBucket(i, decodeNames(frame))
-		}
+// rewrite replaces each bucket in turn with the result of update, which may retain its argument.
+func (c nameCache) rewrite(update func(bucket int, cached []format.Name) []format.Name) {
+	var next *os.File
+	path := filepath.Join(c.dir, "names")
+	if c.dir != "" {
+		next, _ = os.Create(path + statedir.SuffixNew)
 	}
-	return names
+	w := bufio.NewWriterSize(next, 64<<10)
+	c.read(func(i int, cached []format.Name) { _ = wire.WriteFrame(w, encodeNames(update(i, cached))) })
+	if errors.Join(w.Flush(), next.Close()) == nil {
+		_ = os.Rename(next.Name(), path)
+	}
 }
 
 // Names implements [format.Store]. The partner sends only the buckets that differ from the cache.
@@ -57,7 +52,8 @@ func (c *Conn) Names(ctx context.Context) (*format.NameSet, error) {
 		return nil, err
 	}
 	c.putError.Store(nil)
-	names := c.cache.read()
+	names := &format.NameSet{}
+	c.cache.read(names.SetBucket)
 	err := c.withStream(ctx, func(s *stream) error {
 		reply, err := s.request(opNames, digests(names))
 		if err != nil || len(reply) < 8 {

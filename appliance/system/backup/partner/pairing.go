@@ -70,7 +70,7 @@ type pairing struct {
 	Ticket        string      `json:"ticket,omitempty"`  // at the joiner
 	Address       string      `json:"address,omitempty"` // at the joiner, typed for the inviter
 	Target        *Remote     `json:"target,omitempty"`  // where this side may send or read
-	IsUnsaved     bool        `json:"unsaved,omitempty"` // the circle has yet to store Target
+	IsUnsaved     bool        `json:"unsaved,omitempty"` // the circle has yet to learn the outcome
 }
 
 func (p *pairing) end(stage Stage) {
@@ -159,10 +159,14 @@ func (s *Service) diagnose(p pairing) (d p2p.Diagnosis) {
 // Approve gives this side's consent. The caller must have checked the keeper's password. returnBytes
 // is the room that a joiner gives to an inviter who has asked for some.
 func (s *Service) Approve(id string, returnBytes int64) error {
-	if p, _ := s.Pairing(id); p.IsInviter || !p.WantsRoom || p.Stage != StageComparing {
-		returnBytes = 0
-	} else if returnBytes != 0 || p.QuotaBytes == 0 {
-		if err := s.checkRoom(returnBytes, 0); err != nil {
+	p, _ := s.Pairing(id)
+	room := returnBytes
+	if p.IsInviter || !p.WantsRoom {
+		returnBytes, room = 0, p.QuotaBytes // another pairing may have taken the offered room
+	}
+	givesRoom := p.IsInviter && !p.IsRestore && room > 0 || !p.IsInviter && p.WantsRoom && (room != 0 || p.QuotaBytes == 0)
+	if givesRoom && p.Stage == StageComparing {
+		if err := s.checkRoom(room, 0); err != nil {
 			return err
 		}
 	}
@@ -191,12 +195,16 @@ func (s *Service) Cancel(id string) error {
 	})
 }
 
-// saveTarget hands the target of a finished pairing to the circle.
-func (s *Service) saveTarget(ctx context.Context, p pairing) error {
+// saveTarget hands the outcome of a finished pairing to the circle.
+func (s *Service) saveTarget(ctx context.Context, p pairing) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
-	// A box that gives up a restore and creates a new circle must not send that to the old backup.
-	if err := s.cfg.SaveTarget(ctx, p.PartnerName, *p.Target, !p.IsRestore || !p.IsPreapproved); err != nil {
+	if p.Target == nil {
+		err = s.cfg.MarkTargetLost(ctx, p.StoredID)
+	} else { // a box that gives up a restore and creates a new circle must not send that to the old backup
+		err = s.cfg.SaveTarget(ctx, p.PartnerName, *p.Target, !p.IsRestore || !p.IsPreapproved)
+	}
+	if err != nil {
 		return err
 	}
 	return s.update(func(st *state) error {

@@ -21,6 +21,9 @@ import (
 	"redhen/raftnode/network/transport"
 )
 
+// CodeReplaced is the code of [ErrReplaced].
+const CodeReplaced = "partner-replaced"
+
 // The errors of this package that take no arguments.
 var (
 	ErrCircleTicket = i18n.Conflict("circle-ticket", "backup-partner.circle-ticket")
@@ -34,6 +37,7 @@ var (
 	ErrUnknown      = i18n.Conflict("no-partner", "backup-partner.unknown")
 	ErrTooMany      = i18n.Conflict("too-many-partners", "backup-partner.too-many", "count", maxPartners)
 	ErrStopped      = i18n.Conflict("partner-stopped", "backup-partner.stopped")
+	ErrReplaced     = i18n.Conflict(CodeReplaced, "backup-partner.replaced")
 	ErrFailed       = i18n.Conflict("partner-failed", "backup-partner.failed")
 )
 
@@ -52,7 +56,10 @@ type Config struct {
 	// SaveTarget stores the target r.TargetID() for the whole circle. Unless mayAdd is set, it only
 	// updates an existing one. It is repeated until it succeeds.
 	SaveTarget func(ctx context.Context, name string, r Remote, mayAdd bool) error
-	Logger     *slog.Logger
+	// MarkTargetLost is called like SaveTarget when a partner restores onto a blank box. What this circle
+	// has stored there under the same ID is then gone.
+	MarkTargetLost func(ctx context.Context, storedID string) error
+	Logger         *slog.Logger
 }
 
 // state is the content of the state file.
@@ -70,10 +77,12 @@ type Service struct {
 	sendingHosts map[ident.BoxID]*host
 	isClosed     bool
 
-	mu       sync.Mutex // guards the fields below
-	state    state      // its slices are replaced, never modified
-	holdings map[string]*holding
-	changed  chan struct{}
+	holdingsMu sync.Mutex // is locked after mu
+	holdings   map[string]*holding
+
+	mu      sync.Mutex // guards the fields below
+	state   state      // its slices are replaced, never modified
+	changed chan struct{}
 }
 
 // New loads the state. The Service opens no port until a partner needs one.
@@ -93,17 +102,16 @@ func New(cfg Config) *Service {
 	return s
 }
 
-// Changed returns a channel that is closed when a pairing or a stored backup's settings next change.
-func (s *Service) Changed() <-chan struct{} {
+// watch returns the state, and a channel that is closed when it next changes.
+func (s *Service) watch() (state, <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.changed
+	return s.state, s.changed
 }
 
 func (s *Service) snapshot() state {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.state
+	st, _ := s.watch()
+	return st
 }
 
 // update durably applies change, or nothing if that fails.
@@ -138,7 +146,7 @@ func (s *Service) Run(ctx context.Context) error {
 	defer s.close()
 	defer wg.Wait()
 	for ctx.Err() == nil {
-		changed := s.Changed()
+		_, changed := s.watch()
 		err := s.update(func(*state) error { return nil })
 		_, hostErr := s.syncStoringHost()
 		if err = errors.Join(err, hostErr, s.tidyHoldings()); err != nil {
@@ -148,9 +156,10 @@ func (s *Service) Run(ctx context.Context) error {
 		if len(st.Pairings)+len(st.Clients) > 0 {
 			tick = time.After(time.Minute)
 		}
+		maySave := true // only in order, because a later restore has revoked the key of an earlier one
 		for _, p := range st.Pairings {
-			if p.IsUnsaved && s.saveTarget(ctx, p) != nil {
-				tick = time.After(pollInterval)
+			if p.IsUnsaved && maySave && s.saveTarget(ctx, p) != nil {
+				tick, maySave = time.After(pollInterval), false
 			}
 			if p.IsInviter || !p.isOpen() {
 				continue
@@ -175,6 +184,6 @@ func (s *Service) close() {
 	s.hostMu.Unlock()
 	_, _ = s.syncStoringHost() // stopping cannot fail
 	for _, c := range s.snapshot().Clients {
-		s.holdingOf(c).closeIfIdle(true)
+		s.holdingOf(c).close(true)
 	}
 }

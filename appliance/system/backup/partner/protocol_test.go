@@ -99,7 +99,7 @@ func TestConn_IdleNightWithOverAMillionObjectsMovesUnder2MB(t *testing.T) {
 			held.names.SetBucket(i, names)
 		}
 		ben.serveWith(func(ctx context.Context, from ident.BoxID, s *stream) {
-			(&session{ben.Service, &holding{listing: semaphore.NewWeighted(1)}, held, s, from}).serve(ctx)
+			(&session{ben.Service, &holding{listing: semaphore.NewWeighted(1)}, held, s, from, ben.Stored()[0].ID}).serve(ctx)
 		})
 		c := anna.dial(anna.remote(ben))
 		c.cache.rewrite(func(i int, _ []format.Name) []format.Name { return held.names.Bucket(i) }) // as after the last night
@@ -233,7 +233,7 @@ func FuzzFrames(f *testing.F) {
 	f.Fuzz(func(t *testing.T, input []byte) {
 		s, held := New(Config{Logger: slog.New(slog.DiscardHandler)}), &nameStore{names: namesUpTo(3)}
 		s.state.Clients = []client{{ID: "id", Key: key}}
-		(&session{s, &holding{listing: semaphore.NewWeighted(1)}, held, newStream(replay{input: bytes.NewReader(input)}), key}).serve(t.Context())
+		(&session{s, &holding{listing: semaphore.NewWeighted(1)}, held, newStream(replay{input: bytes.NewReader(input)}), key, "id"}).serve(t.Context())
 		if c := s.state.Clients[0]; c.Key != key || c.NextKey != "" && c.NextKey.PublicKey() == nil {
 			t.Errorf("the client has become %+v", c)
 		}

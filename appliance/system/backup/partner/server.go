@@ -1,7 +1,6 @@
 package partner
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -20,28 +19,24 @@ const maxStreams = 6
 // authorize returns the client whose store a key may read, and whether it may also write.
 func (s *Service) authorize(key ident.BoxID) (c client, mayWrite bool, err error) {
 	st := s.snapshot()
-	reader := slices.IndexFunc(st.Pairings, func(p pairing) bool { return p.Sender == key && p.isReader() })
-	for rank, matches := range []func(client) bool{
-		func(c client) bool { return c.Key == key },
-		func(c client) bool { return c.NextKey == key },
-		func(c client) bool { return reader >= 0 && c.ID == st.Pairings[reader].StoredID },
-	} {
-		i := slices.IndexFunc(st.Clients, matches)
-		if i < 0 {
-			continue
-		}
-		if c = st.Clients[i]; !c.StoppedAt.IsZero() {
-			err = ErrStopped
-		} else if rank == 1 {
-			err = s.updateClient(c.ID, func(c *client) {
-				if c.NextKey == key {
-					c.Key, c.NextKey = key, ""
-				}
-			})
-		}
-		return c, rank < 2, err
+	i := slices.IndexFunc(st.Clients, func(c client) bool { return c.Key == key || c.NextKey == key })
+	if mayWrite = i >= 0; !mayWrite {
+		i = slices.IndexFunc(st.Clients, func(c client) bool {
+			return slices.ContainsFunc(st.Pairings, func(p pairing) bool { return p.Sender == key && p.StoredID == c.ID && p.isReader() })
+		})
 	}
-	return c, false, fs.ErrPermission
+	if i < 0 {
+		return c, false, fs.ErrPermission
+	} else if c = st.Clients[i]; !c.StoppedAt.IsZero() {
+		err = ErrStopped
+	} else if c.NextKey == key {
+		err = s.updateClient(c.ID, func(c *client) {
+			if c.NextKey == key {
+				c.Key, c.NextKey = key, ""
+			}
+		})
+	}
+	return c, mayWrite, err
 }
 
 // serveStore answers the requests on one stream.
@@ -58,7 +53,7 @@ func (s *Service) serveStore(ctx context.Context, from ident.BoxID, raw transpor
 		}
 		defer release()
 		err = h.use(func(d *store.Dir) error {
-			(&session{s, h, d, conn, from}).serve(ctx)
+			(&session{s, h, d, conn, from, c.ID}).serve(ctx)
 			return nil
 		})
 	}
@@ -78,7 +73,8 @@ type session struct {
 		Dropped() int64
 	}
 	*stream
-	key ident.BoxID
+	key      ident.BoxID
+	storedID string // of dir
 }
 
 // serve answers requests until the stream ends or misbehaves.
@@ -109,8 +105,16 @@ func (s *session) serve(ctx context.Context) {
 
 // answer carries out a request, and returns its last reply.
 func (s *session) answer(ctx context.Context, op byte, body []byte) ([]byte, error) {
+	if op == opHeaders || op == opNames || op == opCommit { // only one copy of all names or headers may exist
+		if err := s.holding.listing.Acquire(ctx, 1); err != nil {
+			return nil, err
+		}
+		defer s.holding.listing.Release(1)
+	}
 	c, mayWrite, err := s.service.authorize(s.key) // the key may have been revoked since the last request
 	switch {
+	case err == nil && c.ID != s.storedID: // the key now belongs to another store
+		return nil, fs.ErrPermission
 	case err != nil || op == opPing:
 		return nil, err
 	case op == opGet && len(body) == nameSize:
@@ -122,10 +126,10 @@ func (s *session) answer(ctx context.Context, op byte, body []byte) ([]byte, err
 	case op == opPut && len(body) >= nameSize:
 		return nil, s.dir.Put(ctx, format.Name(body), body[nameSize:])
 	case op == opNames && len(body) == format.Buckets*nameSize:
-		return nil, s.withNames(ctx, func(names *format.NameSet) error { return s.sendNames(names, decodeNames(body)) })
+		return nil, s.sendNames(ctx, decodeNames(body))
 	case op == opCommit:
-		return nil, s.withNames(ctx, func(names *format.NameSet) error { return s.commit(ctx, body, names) })
-	case op == opReplaceKey && ident.BoxID(body).PublicKey() != nil:
+		return nil, s.commit(ctx, body)
+	case op == opReplaceKey && ident.BoxID(body).PublicKey() != nil && !s.service.snapshot().hasKey(ident.BoxID(body), c.ID):
 		return nil, s.service.updateClient(c.ID, func(c *client) {
 			if c.Key == s.key {
 				c.NextKey = ident.BoxID(body)
@@ -136,10 +140,6 @@ func (s *session) answer(ctx context.Context, op byte, body []byte) ([]byte, err
 }
 
 func (s *session) sendHeaders(ctx context.Context) error {
-	if err := s.holding.listing.Acquire(ctx, 1); err != nil {
-		return err
-	}
-	defer s.holding.listing.Release(1)
 	headers, err := s.dir.Headers(ctx)
 	if err == nil {
 		s.writeReply(binary.BigEndian.AppendUint32(nil, uint32(len(headers))), nil)
@@ -150,21 +150,12 @@ func (s *session) sendHeaders(ctx context.Context) error {
 	return err
 }
 
-// withNames calls fn with a copy of the store's names. Only one such copy exists at a time.
-func (s *session) withNames(ctx context.Context, fn func(*format.NameSet) error) error {
-	if err := s.holding.listing.Acquire(ctx, 1); err != nil {
-		return err
-	}
-	defer s.holding.listing.Release(1)
+// sendNames lists the buckets whose digests differ from the sender's.
+func (s *session) sendNames(ctx context.Context, theirs []format.Name) error {
 	names, err := s.dir.Names(ctx)
 	if err != nil {
 		return err
 	}
-	return fn(names)
-}
-
-// sendNames lists the buckets whose digests differ from the sender's.
-func (s *session) sendNames(names *format.NameSet, theirs []format.Name) error {
 	s.writeReply(binary.BigEndian.AppendUint64(nil, uint64(s.dir.Dropped())), nil)
 	for i, digest := range theirs {
 		if digest == names.Digest(i) {
@@ -176,12 +167,15 @@ func (s *session) sendNames(names *format.NameSet, theirs []format.Name) error {
 	return nil
 }
 
-// commit reduces names to those that the sender needs, and adds the header.
-func (s *session) commit(ctx context.Context, header []byte, names *format.NameSet) error {
-	if s.writeReply(digests(names), nil); s.flush() != nil {
+// commit reduces the store's names to those that the sender needs, and adds the header.
+func (s *session) commit(ctx context.Context, header []byte) error {
+	names, err := s.dir.Names(ctx)
+	if err != nil {
+		return err
+	} else if s.writeReply(digests(names), nil); s.flush() != nil {
 		return s.flush()
 	}
-	err := s.readBuckets(names, names.Len(), func(bucket int, bits []byte) {
+	err = s.readBuckets(names, names.Len(), func(bucket int, bits []byte) {
 		needed := names.Bucket(bucket)[:0]
 		for i, name := range names.Bucket(bucket) {
 			if i/8 < len(bits) && bits[i/8]>>(i%8)&1 != 0 {
@@ -195,14 +189,8 @@ func (s *session) commit(ctx context.Context, header []byte, names *format.NameS
 	} else if err != nil {
 		return err
 	}
-	if bytes.Equal(header, s.holding.lastHeader) && len(header) > 0 {
-		return nil // the sender has missed the reply
+	if _, err = s.answer(ctx, opPing, nil); err != nil { // the list can take long enough for a revocation
+		return err
 	}
-	if _, _, err = s.service.authorize(s.key); err == nil {
-		err = s.dir.Commit(ctx, header, names)
-	}
-	if err == nil {
-		s.holding.lastHeader = header
-	}
-	return err
+	return s.dir.Commit(ctx, header, names)
 }

@@ -50,29 +50,29 @@ func (st *state) client(id string) *client {
 	return nil
 }
 
-// holding is the store of one client. The store is open only while it is in use, because its index
-// takes memory.
+// hasKey reports whether a key belongs to any client but the one with the given ID. A partner names its
+// keys without proving that it has them, so it could otherwise divert another's backups.
+func (st state) hasKey(key ident.BoxID, exceptID string) bool {
+	return slices.ContainsFunc(st.Clients, func(c client) bool { return c.ID != exceptID && (c.Key == key || c.NextKey == key) })
+}
+
+// holding is the store of one client. [Service.Run] closes an idle store every minute, because its
+// index takes memory.
 type holding struct {
 	streams     slots.Counter[struct{}]
 	listing     *semaphore.Weighted // held with a copy of all names or headers
-	lastHeader  []byte              // guarded by listing
 	maintaining sync.Mutex
 
 	mu       sync.Mutex // guards the fields below
 	cfg      store.Config
 	dir      *store.Dir
 	users    int
-	lastUsed time.Time
-	usage    *store.Usage // when dir was closed
+	isClosed bool
 }
 
 func (s *Service) holdingOf(c client) *holding {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.holdingLocked(c)
-}
-
-func (s *Service) holdingLocked(c client) *holding {
+	s.holdingsMu.Lock()
+	defer s.holdingsMu.Unlock()
 	if s.holdings[c.ID] == nil {
 		_, _, reserve := s.cfg.Disk()
 		dir := filepath.Join(s.cfg.Dir, storeDirPrefix+c.ID)
@@ -85,7 +85,7 @@ func (s *Service) holdingLocked(c client) *holding {
 func (h *holding) use(fn func(*store.Dir) error) (err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.cfg.Dir == "" {
+	if h.isClosed {
 		return ErrStopped
 	} else if h.dir == nil {
 		if h.dir, err = store.Open(h.cfg); err != nil {
@@ -97,50 +97,27 @@ func (h *holding) use(fn func(*store.Dir) error) (err error) {
 	h.mu.Unlock()
 	err = fn(dir)
 	h.mu.Lock()
-	h.users, h.lastUsed = h.users-1, time.Now()
+	h.users--
 	return err
 }
 
-// closeIfIdle closes the store if nobody has used it for a minute, or in any case if isForced.
-func (h *holding) closeIfIdle(isForced bool) (err error) {
+// close closes the store if nobody uses it. With isFinal, it does so in any case, and for good.
+func (h *holding) close(isFinal bool) (err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.dir != nil && (isForced || h.users == 0 && time.Since(h.lastUsed) >= time.Minute) {
-		err = h.dir.Close()
-		h.usage, h.dir = new(h.dir.Usage()), nil
+	if h.isClosed = h.isClosed || isFinal; h.dir != nil && (isFinal || h.users == 0) {
+		err, h.dir = h.dir.Close(), nil
 	}
 	return err
-}
-
-// currentUsage opens the store only the first time, and does not keep it open.
-func (h *holding) currentUsage() (u store.Usage, err error) {
-	h.mu.Lock()
-	dir, last := h.dir, h.usage
-	h.mu.Unlock()
-	if dir != nil {
-		return dir.Usage(), nil
-	} else if last != nil {
-		return *last, nil
-	}
-	err = h.use(func(d *store.Dir) error { u = d.Usage(); return nil })
-	return u, err
-}
-
-// remove deletes the store. It can be repeated.
-func (h *holding) remove(dir string) error {
-	h.mu.Lock()
-	h.cfg.Dir = ""
-	h.mu.Unlock()
-	_ = h.closeIfIdle(true) // the data goes anyway
-	return os.RemoveAll(dir)
 }
 
 // tidyHoldings closes idle stores, and deletes those that the keeper has stopped.
 func (s *Service) tidyHoldings() (err error) {
 	for _, c := range s.snapshot().Clients {
-		if c.StoppedAt.IsZero() {
-			err = errors.Join(err, s.holdingOf(c).closeIfIdle(false))
-		} else if removeErr := s.holdingOf(c).remove(filepath.Join(s.cfg.Dir, storeDirPrefix+c.ID)); removeErr != nil {
+		h := s.holdingOf(c)
+		if closeErr := h.close(!c.StoppedAt.IsZero()); c.StoppedAt.IsZero() {
+			err = errors.Join(err, closeErr)
+		} else if removeErr := os.RemoveAll(h.cfg.Dir); removeErr != nil {
 			err = errors.Join(err, removeErr)
 		} else if time.Since(c.StoppedAt) > stoppedRetention {
 			err = errors.Join(err, s.update(func(st *state) error {
@@ -182,7 +159,7 @@ func (s *Service) Stored() (list []Stored) {
 			continue
 		}
 		h, b := s.holdingOf(c), Stored{ID: c.ID, Name: c.Name, QuotaBytes: c.QuotaBytes, PairedAt: c.PairedAt}
-		b.Usage, b.Err = h.currentUsage()
+		b.Err = h.use(func(d *store.Dir) error { b.Usage = d.Usage(); return nil })
 		h.mu.Lock()
 		b.IsOverdue = time.Since(cmp.Or(b.Usage.LastCommit, c.PairedAt)) > OverdueAfter && (b.Usage.Snapshots > 0 || h.users == 0)
 		h.mu.Unlock()
@@ -236,17 +213,16 @@ func (s *Service) updateClient(id string, change func(*client)) error {
 // SetQuota changes the room of a partner. A quota below the usage deletes nothing.
 func (s *Service) SetQuota(id string, bytes int64) error {
 	return s.withStored(id, func(c *client, h *holding, d *store.Dir) error {
-		err := s.checkRoom(bytes, max(c.QuotaBytes, d.Usage().Bytes))
-		if err == nil {
-			err = s.updateClient(id, func(c *client) { c.QuotaBytes = bytes })
+		if err := s.checkRoom(bytes, max(c.QuotaBytes, d.Usage().Bytes)); err != nil {
+			return err
+		} else if err := s.updateClient(id, func(c *client) { c.QuotaBytes = bytes }); err != nil {
+			return err
 		}
-		if err == nil {
-			h.mu.Lock()
-			defer h.mu.Unlock()
-			h.cfg.MaxBytes = bytes
-			d.SetQuota(bytes)
-		}
-		return err
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.cfg.MaxBytes = bytes
+		d.SetQuota(bytes)
+		return nil
 	})
 }
 

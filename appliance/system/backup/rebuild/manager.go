@@ -16,8 +16,12 @@ import (
 	"redhen/raftnode/replica/replicadir"
 )
 
-// retryDelay follows a failed download, for example because the disk was pulled out.
-const retryDelay = 5 * time.Second
+const (
+	// retryDelay follows a failed download, for example because the disk was pulled out.
+	retryDelay = 5 * time.Second
+	// choiceTTL is how long a backup stays open. Until then, the attempt's ID replaces the backup code.
+	choiceTTL = time.Hour
+)
 
 // Manager restores a circle onto a running blank box. Its exported fields are required. It is safe for
 // concurrent use.
@@ -84,7 +88,8 @@ func (m *Manager) Connect(at Location, code format.Code) (id string, _ error) {
 	m.replaceTask(Status{ID: id, Location: at}, func(ctx context.Context) {
 		b, err := m.Open(ctx, at, code, func(words []pair.VerificationWord) { m.update(func(s *Status) { s.Words = words }) })
 		if m.update(func(s *Status) { s.Backup, s.Err = b, err }); err == nil {
-			<-ctx.Done()
+			_ = sleep.For(ctx, choiceTTL)
+			m.update(func(s *Status) { *s = Status{} })
 			b.Close()
 		}
 	})
