@@ -10,6 +10,7 @@ import (
 
 	"redhen/appliance/circle"
 	"redhen/appliance/health/facts"
+	"redhen/appliance/i18n/usererror"
 	"redhen/appliance/system/backup"
 	"redhen/appliance/system/backup/format"
 	"redhen/appliance/system/backup/partner"
@@ -112,7 +113,7 @@ func (a *Appliance) dialPartner(ctx context.Context, t backup.Target, isRun bool
 		}
 	}
 	c, err := a.partners.Dial(ctx, t.Name, r)
-	if err != nil && t.History.ErrorCode == partner.CodeReplaced { // the box is still dialled, because it may turn up
+	if err != nil && t.History.ErrorCode == usererror.From(partner.ErrReplaced).Code() { // the box is still dialled, because it may turn up
 		return nil, nil, partner.ErrReplaced
 	} else if err != nil {
 		return nil, nil, err

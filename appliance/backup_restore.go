@@ -43,7 +43,7 @@ func (a *Appliance) openBackupToRestore(ctx context.Context, at rebuild.Location
 			return nil, err
 		}
 		list, err := format.List(ctx, conn, code)
-		if err != nil {
+		if at.TargetID = conn.TargetID; err != nil {
 			conn.Close()
 			return nil, err
 		}
@@ -70,8 +70,8 @@ func (a *Appliance) replaceLostTargets(ctx context.Context) error {
 	if !a.circle.IsClaimed() || a.raftNode.WaitCircleStateApplied(ctx) != nil || records.Get().Source == nil {
 		return nil
 	}
-	source, err := *records.Get().Source, error(nil)
-	t := backup.Target{Kind: backup.Directory, Path: source.Dir}
+	record, source, err := records.Get(), records.Get().Source, error(nil)
+	t := backup.Target{ID: source.TargetID, Kind: backup.Directory, Path: source.Dir}
 	for _, old := range a.backups.Targets() {
 		if old.VolumeID != "" && old.VolumeID == source.VolumeID {
 			t.Name = old.Name
@@ -80,8 +80,11 @@ func (a *Appliance) replaceLostTargets(ctx context.Context) error {
 	if source.VolumeID != "" {
 		t.Kind, t.VolumeID, t.Name = backup.Disk, source.VolumeID, cmp.Or(t.Name, "USB")
 	}
-	if source != (rebuild.Location{}) {
-		_, err = a.backups.Add(ctx, t)
+	if t.ID == "" {
+		t, err = a.backups.Add(ctx, t)
+	}
+	if err == nil { // a backup does not contain its own result
+		err = a.backups.Update(ctx, t.ID, func(t *backup.Target) { t.History.LastBackup, t.History.Bytes = record.BackupTime, record.BackupBytes })
 	}
 	for _, old := range a.backups.Targets() { // after an error they stay, and report that their box has left
 		if err == nil && old.Box != "" && !a.circle.Roster().IsActive(old.Box) {

@@ -14,6 +14,7 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/datakind"
@@ -85,7 +86,7 @@ func TestBackupPartner_CircleReturnsAfterAFireThroughThePages(t *testing.T) {
 		}
 		confirmAs(ben, request.Submit("@waiting.yes"), "@admit.button")
 		waitForPartnerText(visitor, path, "@rebuild.login").Submit("@rebuild.button", "login", "anna", "password", appliancetest.PasswordFor("anna"))
-		ben.Get("/backups").WantText("@backup.state.never").WantNo("@backup.state.checked")
+		ben.WaitForText("/backups", "@backup-partner.replaced").WantText("@backup.state.never").WantNo("@backup.state.checked")
 		w.WaitUntil("the box is restored", 10*time.Minute, func() bool { return blank.IsOpen() && blank.Circle().IsClaimed() })
 
 		sam.settle(blank)
@@ -98,7 +99,7 @@ func TestBackupPartner_CircleReturnsAfterAFireThroughThePages(t *testing.T) {
 		}
 		anna = blank.LoggedInBrowser("anna")
 		anna.Get("/").WantText("@rebuild.review")
-		anna.Get("/backups").WantNo("@backups.stored.usage")
+		anna.Get("/backups").WantText("@backup.state.last").WantNo("@backups.stored.usage", "@backup.state.never")
 		if next := backUpOnPages(w, anna); next.UploadedBytes > first.UploadedBytes/10 || oak.Partners().Stored()[0].Usage.Snapshots < 2 {
 			t.Errorf("the backups have uploaded %d and %d bytes, and Ben stores %+v", first.UploadedBytes, next.UploadedBytes, oak.Partners().Stored())
 		}
@@ -108,7 +109,8 @@ func TestBackupPartner_CircleReturnsAfterAFireThroughThePages(t *testing.T) {
 			c.Close()
 			t.Error("the old sending key still works")
 		}
-		lost := waitForPartnerText(ben, "/backups", "@backup-partner.replaced").WantNo("@backup.state.checked")
+		w.WaitUntil("Ben's attempt ends", 10*time.Minute, func() bool { return !oak.Backups().Report(i18n.English())[0].IsRunning })
+		lost := ben.Get("/backups").WantText("@backup-partner.replaced").WantNo("@backup.state.checked")
 		confirmAs(ben, lost.Submit("@backups.remove"), "@backups.remove")
 		pairOnPages(ben, anna, "")
 		waitForPartnerText(ben, "/backups", "@backups.first")

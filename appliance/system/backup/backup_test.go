@@ -58,6 +58,7 @@ type fakeBox struct {
 	t         testing.TB
 	clockSkew atomic.Int64
 	isOffline atomic.Bool // no online box has the space
+	isClosed  atomic.Bool // the next copy finds the replica closed
 	stop      func()
 
 	mu        sync.Mutex // guards the fields below
@@ -126,6 +127,8 @@ func (b *fakeBox) ViewStateCopy(_ context.Context, shard ident.ShardID, fn func(
 		return raftnode.ErrNoState
 	case b.isOffline.Load():
 		return raftnode.ErrPartitioned
+	case b.isClosed.Swap(false):
+		return kv.ErrClosed
 	case b.hugeState != nil:
 		return fn(b.hugeState)
 	}
@@ -670,4 +673,15 @@ func BenchmarkPass(b *testing.B) {
 			}
 		})
 	}
+}
+
+func TestRun_WaitsForAReplicaThatIsBeingReplaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newFakeBox(t)
+		_, target := b.addPartner()
+		photo := b.write("photo", "p")
+		b.isClosed.Store(true)
+		b.mustRun(target)
+		b.newest(target, photo)
+	})
 }

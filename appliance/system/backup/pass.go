@@ -9,11 +9,13 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"redhen/appliance/system/backup/format"
 	"redhen/provision/ident"
+	"redhen/provision/sleep"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
@@ -119,6 +121,9 @@ func (p *pass) saveSpace(ctx context.Context, id ident.ShardID, level uint64) (s
 			saved.state, err = p.writer.PutRecords(r.Scan(nil, nil))
 			return err
 		})
+		if errors.Is(err, kv.ErrClosed) && !isDone && round < maxRounds { // the replica is being replaced, as after a split
+			err = sleep.For(ctx, time.Second)
+		}
 	}
 	if isOffline := errors.Is(err, raftnode.ErrPartitioned); isOffline || errors.Is(err, raftnode.ErrNoState) {
 		saved, err = p.carryOver(ctx, id, level)

@@ -54,6 +54,7 @@ func (r Remote) TargetID() string {
 // Conn is an open backup at a partner. It implements [format.Store], and is safe for concurrent use.
 // It repeats the requests that a broken link has left unanswered.
 type Conn struct {
+	TargetID string
 	host     *host
 	partner  ident.BoxID
 	name     string
@@ -65,8 +66,6 @@ type Conn struct {
 	putError atomic.Pointer[error] // of the first Put that has failed since Names
 	dropped  atomic.Int64
 }
-
-var _ format.Store = (*Conn)(nil)
 
 // call is a Put or Get in the pipeline.
 type call struct {
@@ -81,9 +80,9 @@ func (s *Service) Dial(ctx context.Context, name string, r Remote) (*Conn, error
 	if err != nil {
 		return nil, err
 	}
-	c := &Conn{partner: r.Store.Box, name: name, window: semaphore.NewWeighted(windowBytes), calls: make(chan *call, windowBytes/minCallBytes)}
+	c := &Conn{TargetID: r.TargetID(), partner: r.Store.Box, name: name, window: semaphore.NewWeighted(windowBytes), calls: make(chan *call, windowBytes/minCallBytes)}
 	if s.cfg.Dir != "" {
-		c.cache.dir = filepath.Join(s.cfg.Dir, cacheDirPrefix+r.TargetID())
+		c.cache.dir = filepath.Join(s.cfg.Dir, cacheDirPrefix+c.TargetID)
 	}
 	var release, cancel func()
 	if c.host, release, err = s.useSendingHost(key, r.Store, c.cache.dir); err != nil {

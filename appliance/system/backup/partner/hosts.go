@@ -37,11 +37,6 @@ type Endpoint struct {
 	Address string           `json:"address,omitempty"` // a typed HOST:PORT
 }
 
-// ticket returns a new ticket for e. It fails for an invalid e, and omits unusable addresses.
-func (e Endpoint) ticket() (ticket.Ticket, error) {
-	return ticket.New(e.Box, ticket.NewSecret(), e.Addrs, e.Relay)
-}
-
 func endpointOf(t ticket.Ticket, address string) Endpoint {
 	return Endpoint{t.InviterID, t.InviterAddrs, t.Relay, address}
 }

@@ -57,7 +57,7 @@ func readGreeting(r io.Reader) (g greeting, err error) {
 		g.Name = ""
 	}
 	if g.RoomBytes > 0 || g.Store.Box != "" {
-		t, err := g.Store.ticket()
+		t, err := ticket.New(g.Store.Box, ticket.NewSecret(), g.Store.Addrs, g.Store.Relay) // omits unusable addresses
 		g.Store = endpointOf(t, g.Store.Address)
 		return g, err
 	}
@@ -125,7 +125,7 @@ func (s *Service) servePairing(h *host, guest ident.BoxID, stream p2p.Stream) {
 		return
 	}
 	own := greeting{Name: s.cfg.Name(), Store: h.endpoint()}
-	err = s.update(func(st *state) error {
+	err = s.update(func(st *state) (err error) {
 		i := slices.IndexFunc(st.Pairings, func(p pairing) bool { return p.Guest == guest })
 		if i < 0 {
 			return ErrNotWaiting
@@ -140,7 +140,6 @@ func (s *Service) servePairing(h *host, guest ident.BoxID, stream p2p.Stream) {
 			own.Stage = StageUsed
 			return nil
 		}
-		var err error
 		if p.Stage == StageApproved && theirs.Stage == StageApproved {
 			err = s.finishAsInviter(st, p, theirs)
 		}

@@ -21,9 +21,6 @@ import (
 	"redhen/raftnode/network/transport"
 )
 
-// CodeReplaced is the code of [ErrReplaced].
-const CodeReplaced = "partner-replaced"
-
 // The errors of this package that take no arguments.
 var (
 	ErrCircleTicket = i18n.Conflict("circle-ticket", "backup-partner.circle-ticket")
@@ -37,7 +34,7 @@ var (
 	ErrUnknown      = i18n.Conflict("no-partner", "backup-partner.unknown")
 	ErrTooMany      = i18n.Conflict("too-many-partners", "backup-partner.too-many", "count", maxPartners)
 	ErrStopped      = i18n.Conflict("partner-stopped", "backup-partner.stopped")
-	ErrReplaced     = i18n.Conflict(CodeReplaced, "backup-partner.replaced")
+	ErrReplaced     = i18n.Conflict("partner-replaced", "backup-partner.replaced")
 	ErrFailed       = i18n.Conflict("partner-failed", "backup-partner.failed")
 )
 

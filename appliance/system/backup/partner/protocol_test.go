@@ -25,6 +25,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/ident/identtest"
 	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/pair/ticket"
 	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/network/transport"
 )
@@ -237,7 +238,7 @@ func FuzzFrames(f *testing.F) {
 		if c := s.state.Clients[0]; c.Key != key || c.NextKey != "" && c.NextKey.PublicKey() == nil {
 			t.Errorf("the client has become %+v", c)
 		}
-		if g, err := readGreeting(bytes.NewReader(input)); err == nil && g.RoomBytes > 0 && errorOf(g.Store.ticket()) != nil {
+		if g, err := readGreeting(bytes.NewReader(input)); err == nil && g.RoomBytes > 0 && errorOf(ticket.New(g.Store.Box, ticket.NewSecret(), g.Store.Addrs, g.Store.Relay)) != nil {
 			t.Errorf("accepted %+v", g)
 		}
 	})

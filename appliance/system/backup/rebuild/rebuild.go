@@ -43,6 +43,7 @@ type Location struct {
 	Dir      string `json:"dir,omitempty"`
 	VolumeID string `json:"volume,omitempty"`
 	Ticket   string `json:"ticket,omitempty"`
+	TargetID string `json:"target,omitempty"` // of a partner that has answered
 }
 
 // Backup is an open backup. Its user must call Close.

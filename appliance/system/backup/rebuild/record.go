@@ -13,10 +13,11 @@ const recordVaultName = "backup/restored"
 
 // Record describes the last restore of a circle.
 type Record struct {
-	BackupTime time.Time         `json:"backup_time"`
-	RestoredAt time.Time         `json:"restored_at"`
-	Source     *Location         `json:"source,omitempty"`      // nil once the box has made it a target
-	ReviewedBy []ident.AccountID `json:"reviewed_by,omitempty"` // have checked their credentials
+	BackupTime  time.Time         `json:"backup_time"`
+	BackupBytes int64             `json:"backup_bytes"`
+	RestoredAt  time.Time         `json:"restored_at"`
+	Source      *Location         `json:"source,omitempty"`      // nil once the box has made it a target
+	ReviewedBy  []ident.AccountID `json:"reviewed_by,omitempty"` // have checked their credentials
 }
 
 // Records stores the [Record] in a circle's vault.

@@ -248,5 +248,7 @@ func (c *Circle) restoreVault(ctx context.Context, boxKey ident.Key) error {
 	if err != nil {
 		return err
 	}
-	return Records{v}.Update(ctx, func(r *Record) { *r = Record{BackupTime: c.Snapshot.Time, RestoredAt: time.Now(), Source: &source} })
+	return Records{v}.Update(ctx, func(r *Record) {
+		*r = Record{BackupTime: c.Snapshot.Time, BackupBytes: c.Snapshot.Bytes, RestoredAt: time.Now(), Source: &source}
+	})
 }
