@@ -17,7 +17,7 @@ import (
 )
 
 // localCommands act on this machine, not on a running box. The list includes their subcommands.
-var localCommands = []string{"run", "relay", "service run", "install", "uninstall", "lock wipe", "backup restore", "settings", "flash", "demo", "fire", "licenses"}
+var localCommands = []string{"run", "relay", "service run", "install", "uninstall", "lock wipe", "backup restore", "backup extract", "settings", "flash", "demo", "fire", "licenses"}
 
 // remoteBox is the box that --address or REDHEN_ADDRESS selects.
 type remoteBox struct {
