@@ -183,7 +183,7 @@ func (w *Writer) Commit(s Snapshot, index Index) (Snapshot, error) {
 func (w *Writer) Verify(n int) (bad int, _ error) {
 	var failures atomic.Int64
 	downloads, ctx := errgroup.WithContext(w.ctx)
-	downloads.SetLimit(4)
+	downloads.SetLimit(2)
 	left := w.names.Len()
 	for name := range w.names.All() {
 		// This selects each name with the same probability.
@@ -210,8 +210,14 @@ func (w *Writer) isIntact(ctx context.Context, name Name) (bool, error) {
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrDamaged) {
 		return false, nil
 	}
-	return err == nil && slices.ContainsFunc(w.objects, func(key objectKey) bool {
-		_, ok := key.open(slices.Clone(sealed), name[:])
-		return ok
-	}), err
+	for i, key := range w.objects {
+		attempt := sealed
+		if i < len(w.objects)-1 {
+			attempt = slices.Clone(sealed) // a wrong key overwrites it
+		}
+		if _, ok := key.open(attempt, name[:]); ok {
+			return true, nil
+		}
+	}
+	return false, err
 }

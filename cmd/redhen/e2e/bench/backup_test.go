@@ -68,6 +68,7 @@ func runMeasured(t *testing.T, box *testBox, stdin string, args ...string) (c co
 // directory, repeats that without changes, and restores them. restic has its default settings.
 func TestBackup_BesideRestic(t *testing.T) {
 	requireTools(t, "restic")
+	t.Setenv("GOGC", "") // both programs choose their own
 	c, dir := newCircle(t, t.TempDir()), t.TempDir()
 	b, plain := c.boxes[0], filepath.Join(dir, "plain")
 	client := c.addUser(t, b, "mia").clientFor(b)
