@@ -101,7 +101,7 @@ func (h *holding) use(fn func(*store.Dir) error) (err error) {
 	return err
 }
 
-// close closes the store if nobody uses it. With isFinal, it does so in any case, and for good.
+// close closes the store if nobody uses it. With isFinal, it does so in any case, and permanently.
 func (h *holding) close(isFinal bool) (err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
