@@ -58,8 +58,8 @@ func (f *wanFixture) raftTermsAt(at *raftnodetest.Box) [2]uint64 {
 }
 
 // TestFailover_SilentLeaderIsReplacedQuickly partitions the leader's house. A write at any other
-// house must become durable in two houses within 1.2 s. A box without a replica must first ask
-// around for the leader, and may take twice as long.
+// house must become durable in two houses within 1.2 s. A box without a replica asks random boxes
+// for the leader, with a growing delay. It may take 2.5 s in the median, and always 4 s.
 func TestFailover_SilentLeaderIsReplacedQuickly(t *testing.T) {
 	for _, tc := range []struct {
 		name                 string
@@ -98,7 +98,12 @@ func TestFailover_SilentLeaderIsReplacedQuickly(t *testing.T) {
 					f.circle.Network.Heal()
 					time.Sleep(4 * time.Second)
 				}
-				if f.Log(took); slices.Max(took) > time.Duration(1+tc.houses-tc.copies)*1200*time.Millisecond {
+				median, worst := 1200*time.Millisecond, 1200*time.Millisecond
+				if tc.houses > tc.copies {
+					median, worst = 2500*time.Millisecond, 4*time.Second
+				}
+				slices.Sort(took)
+				if f.Log(took); took[len(took)/2] > median || took[len(took)-1] > worst {
 					f.Error("too slow")
 				}
 			})
