@@ -96,7 +96,8 @@ test: ## Run the unit tests and a simulated circle for each feature (4 to 5 minu
 ##@ The steps that .ci/run adds: most need root and "make setup"
 
 # TEST_FLAGS='-run TestPublicName_ServesHTTPSAndFailsOver -v' narrows any target that uses GO_TEST.
-GO_TEST = $(GO) test -count=1 -vet=off -timeout 85m $(TEST_FLAGS)
+GO_TEST = $(GO) test -count=1 -vet=off -timeout $(TIMEOUT) $(TEST_FLAGS)
+TIMEOUT ?= 85m
 ALL_TAGS := long,e2e,night,bench
 SELECT  = GO=$(GO) .ci/select-tests
 
@@ -150,7 +151,7 @@ OVERLAY = $(GO) run ./raftnode/raftnodetest/seeded/overlay $(OUT)/overlay
 seeds: ## Run the random simulations; STORY=TestRandomRot SEED=7 replays one test, SEEDS=N runs N each
 	$(GO) test -c -vet=off -tags seeded -overlay "$$($(OVERLAY))" -o $(OUT)/seeded.test ./raftnode
 	cd raftnode && ../$(OUT)/seeded.test -test.list '^$(or $(STORY),Test(Random|Seed).*)$$' | grep . | $(SIMULATE) xargs -P $$(nproc) -I STORY \
-	  ../$(OUT)/seeded.test -test.run '^STORY$$' -test.timeout 85m -seed $(or $(SEED),0) -seeds $(or $(SEEDS),0) $(if $(LIES),-lies)
+	  ../$(OUT)/seeded.test -test.run '^STORY$$' -test.timeout $(TIMEOUT) -seed $(or $(SEED),0) -seeds $(or $(SEEDS),0) $(if $(LIES),-lies)
 	$(if $(STORY)$(SEED),,$(GO_TEST) -tags seeded -overlay "$$($(OVERLAY))" -run Random ./raftnode/network/chunksync)
 
 # "go list -export" compiles without linking, and -N -l turns off the optimizer, which saves time.
