@@ -47,7 +47,9 @@ func TestStriping_FillsLossyLineBetweenTwoNATs(t *testing.T) {
 			return u.share > 0.85 && u.frameRTT < e.line.rtt+2*transport.TargetQueueDelay
 		})
 		upload.Reset()
-		time.Sleep(time.Minute) // a connection whose closing packet is lost has to time out
+		// The sender closes after 17 seconds. If that packet is lost, the receiver sends a keep-alive
+		// after up to 15 seconds, and then times out after 30 more.
+		time.Sleep(2 * time.Minute)
 		if n := e.extraConns.Load(); n != 0 {
 			t.Errorf("%d extra connections are open while the boxes are idle", n)
 		}
