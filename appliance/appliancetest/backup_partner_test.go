@@ -4,6 +4,7 @@ package appliancetest_test
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -143,8 +144,12 @@ func TestBackupPartner_GetsNoCircleProtocolAndOutlastsATheft(t *testing.T) {
 		c.WaitUntil("the backup code is replaced", 30*time.Minute, func() bool { return c.mill.Backups().CodeState() == status.BackupCodeReplaced })
 		mustRunBackup(t, c.mill)
 		next := partnerRemote(t, c.mill)
-		if time.Sleep(5 * time.Second); bytes.Equal(next.Seed, stolen.Seed) || thief.IsConnected(stolen.Store.Box) {
-			t.Error("the thief's key still works")
+		// Each time the thief dials again, it counts as connected on its side until the refusal arrives.
+		thief.WaitFor(t, "the end of the thief's link", 10*time.Second, func() bool { return !thief.IsConnected(stolen.Store.Box) })
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		defer cancel()
+		if _, err := c.mill.Partners().Dial(ctx, "Ben", stolen); err == nil || bytes.Equal(next.Seed, stolen.Seed) {
+			t.Fatal("the thief's key still works")
 		}
 		if mustRunBackup(t, c.oak); !bytes.Equal(partnerRemote(t, c.oak).Seed, next.Seed) {
 			t.Error("the key is replaced again without a reason")
