@@ -105,3 +105,17 @@ func (s *Space) EarliestUnreplicated() int64 {
 	}
 	return earliest
 }
+
+// LastDismissedBacklog returns when a box whose backlog was dismissed as lost last reported that
+// backlog, in Unix milliseconds. It returns zero if there is no such box.
+func (s *Space) LastDismissedBacklog() (reportedAt int64) {
+	reports, _ := s.core.backlogs.All()
+	for _, r := range reports {
+		for _, e := range r.Entries {
+			if e.Space == s.id && e.IsDismissed {
+				reportedAt = max(reportedAt, r.Version)
+			}
+		}
+	}
+	return reportedAt
+}

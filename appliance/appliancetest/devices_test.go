@@ -209,3 +209,21 @@ func TestDevices_DeletedPhotoDoesNotReturn(t *testing.T) {
 		grid().WantHTML("erased.jpg")
 	})
 }
+
+func TestDevices_ConnectingAgainProposesToKeepWaiting(t *testing.T) {
+	testtier.LongOnly(t)
+	withWebCircle(t, []string{"ada"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+		t, box := v.t, boxes[0]
+		phone, robin := connectPhone(t, box, "Pixel"), box.LoggedInBrowser("robin")
+		phone.upload("a.jpg", 1, 0)
+		approval := box.NewBrowser().Do(http.MethodPost, "/index.php/login/v2", nil).Matches(`(/index.php/login/v2/flow/[^"]+)`)[0]
+		for _, deletes := range []string{"", "on"} {
+			robin.PostForm("/devices/"+phone.id+"/wait", "deletes", deletes).WantText("@devices.wait.saved")
+			for _, path := range []string{"/connect", approval} {
+				if got := strings.Contains(robin.Get(path).WantText("@devices.deletes").Body, `name="deletes" checked`); got != (deletes != "") {
+					t.Errorf("with the setting %q, the checkbox at %s is ticked: %t", deletes, path, got)
+				}
+			}
+		}
+	})
+}

@@ -14,7 +14,9 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/frontend/page/pagetest"
+	"redhen/provision/ident"
 	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/testtier/testkit"
 )
 
 // connectPhoneOnPage connects robin's phone with the form of the connect page.
@@ -104,5 +106,22 @@ func TestEarlyAck_PhotosFromHomeDoNotWaitForTheUplink(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		page.Get("/devices").WantText("@devices.free.text~You can delete photos").WantNo("@devices.waiting.all")
 		mill.MustHaveFile("robin", "/Camera/24.jpg", randomBytes(26, 300_000))
+
+		// The house burns with a backlog of old photos, and robin accepts the loss.
+		routers[0].LimitBandwidth(1e6, 0, 20_000)
+		for i := range 25 {
+			older.send(http.MethodPut, fmt.Sprintf("Lost/%d.jpg", i), photo(), "X-OC-Mtime", taken(50+i))
+		}
+		time.Sleep(3 * time.Second)
+		oak.Destroy()
+		time.Sleep(time.Minute)
+		robin := testkit.Value(mill.Circle().Account("robin"))
+		must(t, mill.RaftNode().DismissLostBacklogs([]ident.ShardID{robin.PersonalSpace}))
+		time.Sleep(10 * time.Second)
+		page = hill.LoggedInBrowser("robin")
+		page.Get("/devices").WantText("@devices.waiting.lost").WantNo("@devices.free.text~You can delete photos")
+		again := connectPhoneOnPage(t, page)
+		again.send(http.MethodPut, "again.jpg", photo(), "X-OC-Mtime", taken(1))
+		page.WaitForText("/devices/"+again.id, "@devices.free.text~You can delete photos").WantNo("@devices.waiting.lost")
 	})
 }

@@ -47,6 +47,7 @@ type Vault interface {
 type Space interface {
 	HasCommitted(context.Context, catalog.NodeID, catalog.WriteID) bool
 	EarliestUnreplicated() int64
+	LastDismissedBacklog() int64
 	ListTrash(ctx context.Context, from string, limit int) ([]catalog.TrashEntry, error)
 	TrashedContent(catalog.NodeID) (manifest.Content, bool)
 	EstimatePurge(context.Context, []catalog.NodeID) ([]manifest.Fingerprint, int64, error)

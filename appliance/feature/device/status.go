@@ -35,8 +35,9 @@ type Status struct {
 	// IsDismissed means that the user wants no warning until the device has worked again.
 	IsDismissed bool
 
-	space  ident.ShardID
-	photos []photo
+	space     ident.ShardID
+	photos    []photo
+	createdAt int64 // of its app password, in Unix milliseconds
 }
 
 // Overview describes the devices of a user.
@@ -73,7 +74,7 @@ func (t *Tracker) Overview(id ident.AccountID) (o Overview, _ error) {
 			r := all.Devices[p.ID]
 			s := Status{
 				ID: p.ID, Name: p.Name, IsPhoneApp: r.IsPhoneApp, LastSeen: unixOrZero(max(r.SeenAt, r.UploadedAt)), Address: r.Address, Box: r.Box,
-				LastUpload: unixOrZero(r.UploadedAt), HasStopped: r.hasStopped(now), space: acc.PersonalSpace, photos: r.Photos,
+				LastUpload: unixOrZero(r.UploadedAt), HasStopped: r.hasStopped(now), space: acc.PersonalSpace, photos: r.Photos, createdAt: p.CreatedAt,
 			}
 			if len(r.Photos) > 0 {
 				s.NewestPhoto = time.Unix(r.Photos[0].Time, 0)
@@ -101,6 +102,12 @@ func (t *Tracker) NewestCommittedPhoto(ctx context.Context, s Status) time.Time 
 		return time.Time{}
 	}
 	return time.Unix(s.photos[i].Time, 0)
+}
+
+// MayHaveLostUploads reports whether the device was connected when a box was lost with waiting writes
+// of its user. No other box knows the dates of those files, so no photo is then safe to delete.
+func (t *Tracker) MayHaveLostUploads(s Status) bool {
+	return s.createdAt < t.cfg.OpenSpace(s.space).LastDismissedBacklog()
 }
 
 // Dismiss ends the warning about a device until that device has worked again.

@@ -73,7 +73,7 @@ func (p *Pages) Routes() page.Routes {
 		"POST " + reuploadsPath + "/dismiss":    p.handleDismissReuploads,
 	}
 	for _, kind := range []clientKind{kindPhone, kindComputer, kindCalendar, kindNetworkFolder} {
-		routes["GET "+kind.pagePath()] = func(q *page.Request) error { return p.renderConnectPage(q, kind, q.NewForm()) }
+		routes["GET "+kind.pagePath()] = func(q *page.Request) error { return p.renderConnectPage(q, kind, p.newConnectForm(q)) }
 	}
 	return page.Routes{Templates: Templates, Authenticated: routes, Cards: page.Cards{page.CardsOther: p.deviceCards}, MenuEntry: p.devicesEntry}
 }

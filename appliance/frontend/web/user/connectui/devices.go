@@ -27,6 +27,16 @@ func (p *Pages) overview(q *page.Request) (o device.Overview, err error) {
 	return p.Devices.Overview(q.UserSession.Account)
 }
 
+// newConnectForm returns the form that connects a device. If one of the user's phones waits for a
+// second house, the form proposes that too, because the user may be connecting the same phone again.
+func (p *Pages) newConnectForm(q *page.Request) *page.Form {
+	o, _ := p.overview(q) // the form still asks
+	if slices.ContainsFunc(o.Devices, func(s device.Status) bool { return s.IsPhoneApp && p.Devices.Waits(q.UserSession.Account, s.ID) }) {
+		return q.NewFormWithValues(map[string]string{"deletes": "on"})
+	}
+	return q.NewForm()
+}
+
 // deviceView is the template data of one device.
 type deviceView struct {
 	device.Status
@@ -80,6 +90,8 @@ func (p *Pages) describeDevice(q *page.Request, r status.Report, s device.Status
 	switch newest := p.newestBackedUp(q, r, s); {
 	case newest.IsZero():
 		v.Photos, v.Waiting = q.Translate("devices.photos.arrived", "ago", ago(q, s.LastUpload)), q.Translate("devices.waiting.all")
+	case p.Devices.MayHaveLostUploads(s):
+		v.Photos, v.Waiting = q.Translate("devices.photos.arrived", "ago", ago(q, s.LastUpload)), q.Translate("devices.waiting.lost")
 	case newest.Before(s.NewestPhoto):
 		v.Waiting = q.Translate("devices.waiting.newer")
 		fallthrough

@@ -90,7 +90,7 @@ func (p *Pages) handleApprovalPage(q *page.Request) error {
 	case err != nil:
 		return renderInvalidLink(q, err)
 	}
-	return p.renderApprovalPage(q, flow, q.NewForm())
+	return p.renderApprovalPage(q, flow, p.newConnectForm(q))
 }
 
 func (p *Pages) renderApprovalPage(q *page.Request, flow account.LoginFlow, f *page.Form) error {
