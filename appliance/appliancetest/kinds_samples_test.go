@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"image"
@@ -17,11 +18,13 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/account/vault"
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/album"
 	"redhen/appliance/feature/bucket"
 	"redhen/appliance/feature/organizer"
 	"redhen/appliance/feature/service"
+	"redhen/appliance/feature/service/email"
 	"redhen/appliance/feature/sharelink"
 	"redhen/appliance/feature/site"
 	"redhen/appliance/files/space"
@@ -362,6 +365,13 @@ func (o *sampleOwner) createCredential(k *datakind.Kind, s *kindSample) bool {
 	case datakind.MetricsPasswords:
 		s.trace, err = o.box.AlertNotifier().CreateMetricsKey(ctx, o.id)
 		s.state = func(b *appliancetest.Box) string { return stateIf(b.AlertNotifier().HasMetricsKey(o.id), "stored") }
+	case datakind.ServiceEmails: // choosing an address needs a mail server, so the sample stores the result
+		id := o.samples[datakind.Services].space
+		err = o.box.Gateway().Vault.Put(ctx, vault.AccountValueName(o.id, "service-email"), testkit.Value(json.Marshal(map[ident.ShardID]string{id: s.trace + "@example.org"})))
+		s.state = func(b *appliancetest.Box) string {
+			chosen, _ := email.New(email.Config{Vault: b.Gateway().Vault}).Chosen(o.id)
+			return chosen[id]
+		}
 	case datakind.Invitations:
 		invitation, inviteErr := o.box.Circle().InviteUser(ctx, o.id, "", "")
 		s.trace, err = invitation.Code, inviteErr

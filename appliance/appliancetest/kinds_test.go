@@ -92,7 +92,7 @@ func TestKinds_Theft(t *testing.T) {
 		mill.LoggedInBrowser("sam").Get("/").WantText("@theft.own.8|titles=“sam-wiki”")
 		mill.LoggedInBrowser("anna").Get("/circle/review").WantText("@review.item.11", "@review.revoke.11", "@review.item.13|title=sam-bucket|box=elm", "@review.revoke.13",
 			"@review.item.12|title=kim-forum|box=elm", "@review.item.12|title=sam-forum|box=elm", "@review.program.hint|box=elm", "@review.revoke.12")
-		mill.LoggedInBrowser("kim").Get("/circle/log").WantText("@diary.client-secret-revoked|service=sam-wiki", "@diary.metrics-password-revoked")
+		mill.LoggedInBrowser("kim").Get("/circle/log").WantText("@diary.client-secret-revoked|service=sam-wiki", "@diary.metrics-password-revoked", "@diary.service-email-revoked")
 		others := slices.DeleteFunc(datakind.All(), func(k *datakind.Kind) bool { return k == datakind.Accounts })
 		for _, k := range slices.Backward(slices.Insert(others, 0, datakind.Accounts)) { // the account comes last, because the rest ends with it
 			if k.Theft == datakind.Reviewed {

@@ -155,6 +155,12 @@ func (t *txn) revokeSealedValues(stolen roster.Box, house string) {
 	})
 	if len(names) > 0 {
 		t.dropSealedValues(names)
-		t.logEvent(Event{Type: "metrics-password-revoked", Attrs: map[string]string{"box": stolen.Name, "house": house}})
 	}
+	logIfRevoked := func(kind *datakind.Kind, eventType string) {
+		if slices.ContainsFunc(names, func(name string) bool { return datakind.OfSealedValue(name) == kind }) {
+			t.logEvent(Event{Type: eventType, Attrs: map[string]string{"box": stolen.Name, "house": house}})
+		}
+	}
+	logIfRevoked(datakind.MetricsPasswords, "metrics-password-revoked")
+	logIfRevoked(datakind.ServiceEmails, "service-email-revoked")
 }

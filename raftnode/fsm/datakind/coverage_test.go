@@ -131,7 +131,7 @@ func TestRegistry_CoversVaultEntries(t *testing.T) {
 func TestOfSealedValue_PrefersTheMostSpecificPattern(t *testing.T) {
 	for name, want := range map[string]*datakind.Kind{
 		"value/account/00ff/figures": datakind.MetricsPasswords, "value/account/00ff/address": datakind.AlertSettings,
-		"value/account/00ff/figures2": datakind.AlertSettings, "value/account/00ff/service-email": datakind.AlertSettings, "ring/secret/1": datakind.CircleSecret,
+		"value/account/00ff/figures2": datakind.AlertSettings, "value/account/00ff/service-email": datakind.ServiceEmails, "ring/secret/1": datakind.CircleSecret,
 		"value/account": datakind.Unknown, "value/mailbox": datakind.Unknown, "": datakind.Unknown, "/": datakind.Unknown, "../..": datakind.Unknown,
 	} {
 		if got := datakind.OfSealedValue(name); got != want {

@@ -101,6 +101,7 @@ var (
 	AccessKeys       = add("S3 access keys", NotExported, RevokedOrHomeOnly, HomeOnly, Kept, Ended, NotCounted)
 	RunnerTokens     = add("Runner tokens", NotExported, Revoked, Kept, Kept, Ended, NotCounted)
 	MetricsPasswords = add("Metrics passwords", NotExported, Revoked, Kept, Kept, Ended, NotCounted, "value/account/*/figures")
+	ServiceEmails    = add("Email for services", NotExported, Revoked, Kept, Kept, Ended, NotCounted, "value/account/*/service-email")
 	Invitations      = add("Invitations", NotExported, Revoked, OldCircleOnly, Ended, Ended, NotCounted)
 	FileLinks        = add("Links to own files", NotExported, Reviewed, OldCircleOnly, Kept, Ended, NotCounted, "value/links")
 	AlertSettings    = add("Email addresses", NotExported, Kept, Kept, Kept, Ended, NotCounted, "value/account/*")
