@@ -45,6 +45,9 @@ func TestUpdate_FoundAndInstalledByPages(t *testing.T) {
 	anna.PostForm("/box/update/when", "when", "never")
 	anna.PostForm("/box/update/checks", "unattended", "yes")
 	wantPolicy(false, true)
+	if by := b.releaseManager.Updater.CheckState().UnattendedBy; by != testkit.Value(b.circle.Account("anna")).ID {
+		t.Errorf("the setting belongs to the keeper %q", by)
+	}
 	anna.PostForm("/box/update/when", "when", "never")
 	wantPolicy(true, false)
 

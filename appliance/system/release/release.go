@@ -88,6 +88,13 @@ func New(config Config) *Manager {
 		}
 		return agreed
 	}
+	cfg.Keeper = func() ident.AccountID {
+		if members := m.components.Circle.Roster(); members != nil {
+			box, _ := members.Box(m.components.Circle.BoxID())
+			return box.KeeperID
+		}
+		return ""
+	}
 	m.Updater = update.New(cfg)
 	return m
 }

@@ -1,6 +1,7 @@
 package update
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"redhen/images/layout"
 	"redhen/images/update/releaseindex"
+	"redhen/provision/ident"
 )
 
 const (
@@ -44,6 +46,8 @@ type CheckState struct {
 	// InstallTriedAt and InstallMessageKey say when and why the last unattended installation failed.
 	InstallTriedAt    time.Time `json:"tried,omitzero"`
 	InstallMessageKey string    `json:"installProblem,omitempty"`
+	// UnattendedBy is the keeper who has set IsUnattended, if that is known.
+	UnattendedBy ident.AccountID `json:"autoBy,omitempty"`
 }
 
 // Available returns the name of a newer release that the box can install at now, or "".
@@ -58,21 +62,26 @@ func (s CheckState) Available(now time.Time) string {
 func (u *Updater) IndexURL() string { return u.cfg.IndexURL }
 
 // CheckState returns the settings and the result of the last check.
-func (u *Updater) CheckState() CheckState { return u.store.loadState().checksFor(u.cfg.RunningRelease) }
+func (u *Updater) CheckState() CheckState { return u.currentChecks(u.store.loadState()) }
 
-// checksFor returns the state of the checks, without the results that another release has stored.
-func (s autoUpdateState) checksFor(running layout.ReleaseInfo) CheckState {
-	if c := s.Checks; c.SeenByNumber != running.ReleaseNumber {
-		return CheckState{IsDisabled: c.IsDisabled, IsUnattended: c.IsUnattended, SeenByNumber: running.ReleaseNumber}
+// currentChecks returns the state of the checks, without the results that another release has stored,
+// and without a former keeper's consent to unattended installation.
+func (u *Updater) currentChecks(s autoUpdateState) CheckState {
+	c, running := s.Checks, u.cfg.RunningRelease.ReleaseNumber
+	if c.UnattendedBy != "" && cmp.Or(u.cfg.Keeper(), c.UnattendedBy) != c.UnattendedBy {
+		c.IsUnattended, c.UnattendedBy = false, ""
 	}
-	return s.Checks
+	if c.SeenByNumber != running {
+		return CheckState{IsDisabled: c.IsDisabled, IsUnattended: c.IsUnattended, UnattendedBy: c.UnattendedBy, SeenByNumber: running}
+	}
+	return c
 }
 
 func (u *Updater) changeCheckState(change func(*CheckState)) error {
 	u.storeMu.Lock()
 	defer u.storeMu.Unlock()
 	return u.store.updateState(func(s *autoUpdateState) {
-		s.Checks = s.checksFor(u.cfg.RunningRelease)
+		s.Checks = u.currentChecks(*s)
 		change(&s.Checks)
 	})
 }
@@ -82,7 +91,7 @@ func (u *Updater) changeCheckState(change func(*CheckState)) error {
 func (u *Updater) SetCheckPolicy(isDaily, isUnattended *bool) error {
 	return u.changeCheckState(func(s *CheckState) {
 		if isUnattended != nil {
-			s.IsUnattended, s.IsDisabled = *isUnattended, s.IsDisabled && !*isUnattended
+			s.IsUnattended, s.UnattendedBy, s.IsDisabled = *isUnattended, u.cfg.Keeper(), s.IsDisabled && !*isUnattended
 		}
 		if isDaily != nil {
 			s.IsDisabled, s.IsUnattended = !*isDaily, s.IsUnattended && *isDaily
@@ -223,7 +232,7 @@ func IsYearOld(r layout.ReleaseInfo, now time.Time) bool {
 // A release is not announced while updates are paused, or soon after it has failed on this box.
 func (u *Updater) Announcement(now time.Time) string {
 	state := u.store.loadState()
-	s := state.checksFor(u.cfg.RunningRelease)
+	s := u.currentChecks(state)
 	if now.Before(state.PostponedUntil) || state.isInBackoff(s.LatestNumber, now) {
 		return ""
 	}

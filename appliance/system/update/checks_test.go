@@ -196,6 +196,25 @@ func TestRunAutoUpdate_FollowsPeerOfAnotherBoard(t *testing.T) {
 	}
 }
 
+func TestRunAutoUpdate_NewKeeperMustAllowUnattendedInstallationAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, _ := newBoxWithIndex(t)
+		keeper := ident.AccountID("ada")
+		b.cfg.Keeper = func() ident.AccountID { return keeper }
+		testkit.Must(t, b.SetCheckPolicy(nil, new(true)))
+		if keeper = ""; !b.CheckState().IsUnattended {
+			t.Error("a box that cannot read its circle forgets the setting")
+		}
+		if keeper = "ben"; b.CheckState().IsUnattended || b.runFor(25*time.Hour, AutoUpdateConfig{}) {
+			t.Fatal("the box follows the choice of its former keeper")
+		}
+		testkit.Must(t, b.SetCheckPolicy(nil, new(true)))
+		if !b.runFor(time.Hour, AutoUpdateConfig{}) {
+			t.Error("the box ignores the choice of its new keeper")
+		}
+	})
+}
+
 // The settings outlive an update, but a huge number from a stolen key does not.
 func TestCheckState_StartsAnewWithEachRelease(t *testing.T) {
 	b, server := newBoxWithIndex(t)

@@ -22,6 +22,7 @@ import (
 	"redhen/images/layout"
 	"redhen/images/update/bundle"
 	"redhen/images/update/selfupdate"
+	"redhen/provision/ident"
 	"redhen/provision/sleep"
 )
 
@@ -77,6 +78,8 @@ type Config struct {
 	// to use. An update that supports only a lower version is rejected. If the field is nil, the
 	// lowest version is assumed.
 	CircleFormatLevel func() uint64
+	// Keeper returns the keeper of the box, or "" if that is unknown. It may be nil.
+	Keeper func() ident.AccountID
 	// CheckHealth returns the reason why the box is not healthy yet, or nil if it is healthy. If
 	// the field is nil, the box always counts as healthy.
 	CheckHealth func(ctx context.Context) error
@@ -110,6 +113,9 @@ type Updater struct {
 
 // New returns an Updater.
 func New(cfg Config) *Updater {
+	if cfg.Keeper == nil {
+		cfg.Keeper = func() ident.AccountID { return "" }
+	}
 	if cfg.CircleFormatLevel == nil {
 		cfg.CircleFormatLevel = func() uint64 { return 0 }
 	}
