@@ -72,6 +72,8 @@ type Caller struct {
 	Credential Credential
 	// IsConfirmed reports that the user of a session has just proved their identity again.
 	IsConfirmed bool
+	// IsBoxKeeper reports that the caller has the rights of this box's keeper. The [Runner] sets it.
+	IsBoxKeeper bool
 	// Translator translates the sentences of the response.
 	Translator *i18n.Translator
 }

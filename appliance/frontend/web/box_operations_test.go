@@ -86,6 +86,19 @@ func newOperationsEnv(t *testing.T) *operationsEnv {
 	return e
 }
 
+// A box that has lost its key runs its Circle under a temporary ID, and gives the registry its real one.
+func TestRegistry_TellsOperationsTheKeeperOfTheConfiguredBox(t *testing.T) {
+	e := newOperationsEnv(t)
+	registry := ops.NewRegistry(ops.Config{Circle: e.box.Circle, BoxID: testBoxKey(2).BoxID()})
+	registry.Add(ops.Takeovers{Circle: e.box.Circle, Status: e.status}.Operations()...)
+	e.ada.IsBoxKeeper = true // only the registry decides that
+	for by, want := range map[api.Caller]error{e.ben: nil, e.socket: nil, e.ada: ops.ErrNotBoxKeeper} {
+		if _, err := api.PreviewTakeover.Do(t.Context(), registry, by, api.TakeoverPreviewRequest{}); !errors.Is(err, want) {
+			t.Errorf("%q gets %v, want %v", by.Account, err, want)
+		}
+	}
+}
+
 func TestListAccounts_ShowsWhatThePagesShow(t *testing.T) {
 	e := newOperationsEnv(t)
 	for _, c := range []struct {

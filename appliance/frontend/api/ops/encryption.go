@@ -43,7 +43,7 @@ type lockCall struct {
 func (s Encryption) status(_ context.Context, by api.Caller, _ api.None) (api.LockStatus, error) {
 	status, tr := s.Manager.Status(), by.Translator
 	out := api.LockStatus{Enabled: status.Enabled, Boxes: []api.BoxLockStatus{}, Requests: []api.PendingUnlock{}}
-	isKeeper := keepsThisBox(s.Circle, by) || isActiveKeeper(s.Circle, by.Account)
+	isKeeper := by.IsBoxKeeper || isActiveKeeper(s.Circle, by.Account)
 	if isKeeper {
 		out.UnlockedBy = s.Manager.KeeperNames()
 	} else if status.Requests = nil; !status.Enabled {
@@ -86,7 +86,7 @@ func (s Encryption) authenticate(ctx context.Context, by api.Caller, in api.Lock
 		return by.Account, nil
 	}
 	user, err := s.Circle.Account(in.KeeperLogin)
-	if user.ID != by.Account && !keepsThisBox(s.Circle, by) {
+	if user.ID != by.Account && !by.IsBoxKeeper {
 		return "", ErrOtherUser
 	}
 	if err == nil {

@@ -88,7 +88,7 @@ func (s Gifts) create(ctx context.Context, by api.Caller, in api.GiftRequest) (a
 
 // preparePartner prepares a gift that becomes this box's backup partner.
 func (s Gifts) preparePartner(ctx context.Context, by api.Caller, g circle.GiftOptions, quotaBytes int64) (none circle.PreparedGift, _ error) {
-	if !keepsThisBox(s.Circle, by) {
+	if !by.IsBoxKeeper {
 		return none, ErrNotBoxKeeper
 	}
 	settings, err := s.Circle.GiftSettings(g)
@@ -132,7 +132,7 @@ func (s Gifts) checkTargetDevice(by api.Caller, o api.GiftRequest) (flash.Target
 	if o.TargetDevice == "" {
 		return flash.Target{}, nil
 	}
-	if !keepsThisBox(s.Circle, by) {
+	if !by.IsBoxKeeper {
 		return flash.Target{}, ErrNotBoxKeeper
 	}
 	if s.SDCardWriter == nil {

@@ -72,7 +72,7 @@ func (p Programs) prepare(ctx context.Context, by api.Caller, in api.ProgramRequ
 	}
 	change, err := p.Manager.Prepare(ctx, program.Request{
 		User: user.id, Service: in.Service, ProgramSettings: in.ProgramSettings, Archive: archive,
-		IsKeeper: keepsThisBox(p.Services.Circle, by), IsUpdate: in.IsUpdate, Preset: in.Preset, Audience: in.Audience,
+		IsKeeper: by.IsBoxKeeper, IsUpdate: in.IsUpdate, Preset: in.Preset, Audience: in.Audience,
 	})
 	if err != nil {
 		return nil, err

@@ -83,6 +83,7 @@ func (r *Registry) Run(ctx context.Context, by api.Caller, route string, in any)
 	if op.NeedsCircle && members == nil {
 		return nil, circle.ErrNoCircle
 	}
+	by.IsBoxKeeper = by.IsAtMachine() || by.Account == r.boxKeeper(members)
 	if by.IsAtMachine() {
 		by.Account = r.boxKeeper(members)
 		return op.run(ctx, by, in)
@@ -185,13 +186,4 @@ func accountByID(c *circle.Circle, id ident.AccountID) (circlestate.Account, err
 		return all[i], nil
 	}
 	return circlestate.Account{}, cmp.Or(err, circle.ErrAccountNotFound)
-}
-
-// keepsThisBox reports whether the caller has the rights of this box's keeper.
-func keepsThisBox(c *circle.Circle, by api.Caller) bool {
-	if members := c.Roster(); members != nil && !by.IsAtMachine() {
-		box, _ := members.Box(c.BoxID())
-		return box.KeeperID == by.Account
-	}
-	return by.IsAtMachine()
 }

@@ -38,7 +38,7 @@ type StatusSource interface {
 }
 
 func (s Status) report(ctx context.Context, by api.Caller, _ api.None) (status.Report, error) {
-	if keepsThisBox(s.Circle, by) {
+	if by.IsBoxKeeper {
 		return s.Source.FreshReport(ctx)
 	}
 	if s.Circle.IsBoxExcluded() { // such a box shows no circle page
@@ -53,7 +53,7 @@ func (s Status) report(ctx context.Context, by api.Caller, _ api.None) (status.R
 }
 
 func (s Status) listEvents(_ context.Context, by api.Caller, in api.EventsRequest) ([]eventlog.Line, error) {
-	if !keepsThisBox(s.Circle, by) && s.Circle.IsBoxExcluded() { // such a box shows no event log page
+	if !by.IsBoxKeeper && s.Circle.IsBoxExcluded() { // such a box shows no event log page
 		return nil, circle.ErrExcluded
 	}
 	if in.Limit < 1 || in.Limit > circlestate.MaxEvents {

@@ -29,7 +29,7 @@ func (s Takeovers) Operations() []Operation {
 // preview reports, for each offline house that the user wants to declare permanently
 // lost, what is known about it and what data may be lost with it.
 func (s Takeovers) preview(ctx context.Context, by api.Caller, in api.TakeoverPreviewRequest) ([]api.TakeoverPreview, error) {
-	if substitutes, _ := s.Circle.SubstituteTakeoverSigners(); !keepsThisBox(s.Circle, by) && !substitutes.CanSign(by.Account) {
+	if substitutes, _ := s.Circle.SubstituteTakeoverSigners(); !by.IsBoxKeeper && !substitutes.CanSign(by.Account) {
 		return nil, ErrNotBoxKeeper
 	}
 	report, err := s.Status.FreshReport(ctx)
