@@ -165,6 +165,19 @@ func TestProgramPages_RefuseADownloadThatCouldFillTheDisk(t *testing.T) {
 	})
 }
 
+func TestProgramPages_OutdatedSettingsFormChangesNothing(t *testing.T) {
+	withProgramCircle(t, func(t *testing.T, e programEnv) {
+		const path, save = "/services/notes/settings", "@program.update.button"
+		createHostedRecords(t, e.mill, mustAccountID(t, e.mill, "anna"), "notes")
+		outdated := e.anna.Get(path)
+		e.anna.Get(path).Submit(save, "env", "COLOUR=brown").WantText("@services.saved")
+		current := outdated.Submit(save, "port", "8123").WantText("@program.error.changed").WantHTML("COLOUR=brown")
+		e.anna.Get(path).WantHTML("COLOUR=brown").WantNo(`value="8123"`)
+		current.Submit(save, "port", "8123").WantText("@services.saved")
+		e.anna.Get(path).WantHTML("COLOUR=brown", `value="8123"`)
+	})
+}
+
 func TestProgramPages_LoserOfTwoInstallationsChangesNothing(t *testing.T) {
 	archive := imagetest.Archive(t, notesImage(t, "amd64", "first", "80"))
 	withProgramCircle(t, func(t *testing.T, e programEnv) {

@@ -2,7 +2,9 @@ package servicesui
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"mime/multipart"
@@ -81,7 +83,19 @@ func (p *Pages) handleInstallPage(q *page.Request) error {
 }
 
 func (p *Pages) handleSettingsPage(q *page.Request, s service.Service) error {
-	return p.renderForm(q, q.NewFormWithValues(formValues(*s.Program)), s, nil)
+	return p.renderSettings(q, s, nil)
+}
+
+// renderSettings shows the current settings of a program with an error, which may be nil.
+func (p *Pages) renderSettings(q *page.Request, s service.Service, err error) error {
+	values := formValues(*s.Program)
+	values["version"] = formVersion(values)
+	return p.renderForm(q, q.NewFormWithValues(values), s, err)
+}
+
+// formVersion identifies the values with which a form was first shown.
+func formVersion(values map[string]string) string {
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q", values)))
 }
 
 // renderForm shows the form with an error, which may be nil. For an installation, s is zero.
@@ -170,6 +184,10 @@ func (p *Pages) handleForm(q *page.Request, s service.Service) error {
 	chosen, _ := preset.ByName(f.Get("preset"))
 	before := *cmp.Or(s.Program, &chosen.Program)
 	shown := formValues(before)
+	if version := f.Get("version"); s.IsHosted() && version != "" && version != formVersion(shown) {
+		_, _ = io.CopyN(io.Discard, q.R.Body, maxDiscardedBytes)
+		return p.renderSettings(q, s, i18n.NewError("program.error.changed"))
+	}
 	for name, value := range shown { // a field that was not sent keeps its setting
 		if _, isSent := f.Values[name]; !isSent && (f.Get("complete") == "" || value != "yes") {
 			f.Values[name] = value
