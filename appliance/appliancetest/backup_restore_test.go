@@ -522,6 +522,37 @@ func TestRestore_PagesRestoreEncryptedCircleFromUSBDisk(t *testing.T) {
 	})
 }
 
+func TestRestore_CancelledDownloadIsDeleted(t *testing.T) {
+	withBackup(t, map[string][]byte{"/photo": oneChunkFile()}, func(t *testing.T, w *appliancetest.Env, dir backupDirectory) {
+		objects, _ := filepath.Glob(filepath.Join(dir.path, "objects", "*", "*"))
+		objects = slices.DeleteFunc(objects, func(path string) bool { info, _ := os.Stat(path); return info.Size() < 20_000 || info.Size() > 21_000 })
+		must(t, errors.Join(os.Remove(objects[0]), os.Mkdir(objects[0], 0o700))) // an error of the disk pauses the download
+		b := w.StartBox("new", "New Street", w.Net.AddMachine())
+		wantStaged := func(when string, want bool) {
+			t.Helper()
+			if _, err := os.Stat(filepath.Join(b.StateDir, statedir.RestoreDir, statedir.ShardsDir)); (err == nil) != want {
+				t.Fatalf("%s, staged data exists: %t", when, !want)
+			}
+		}
+		startAndCancel := func(pause time.Duration) {
+			b.NewBrowser().PostForm("/restore", "folder", dir.path, "backup-code", dir.code, "code", b.BoxInfo().ClaimCode).
+				Submit("@rebuild.button", "login", "anna", "password", appliancetest.PasswordFor("anna")).WantText("@rebuild.progress.text")
+			time.Sleep(pause)
+			b.NewBrowser().PostForm("/restore/cancel", "code", b.BoxInfo().ClaimCode).WantText("@rebuild.warning")
+			time.Sleep(50 * time.Minute)
+			wantStaged("soon after the cancellation", true)
+		}
+		startAndCancel(90 * time.Minute)
+		time.Sleep(11 * time.Minute)
+		wantStaged("after an hour", false)
+		startAndCancel(time.Second)
+		b.Crash()
+		b.Start()
+		time.Sleep(5 * time.Second)
+		wantStaged("after a restart", false)
+	})
+}
+
 func TestRestore_PagesNeedTheSetupCodeAndYieldToAClaim(t *testing.T) {
 	withBackup(t, nil, func(t *testing.T, w *appliancetest.Env, dir backupDirectory) {
 		b := w.StartBox("new", "New Street", w.Net.AddMachine())

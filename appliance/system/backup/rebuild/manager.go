@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"redhen/appliance/i18n/usererror"
@@ -21,6 +22,8 @@ const (
 	retryDelay = 5 * time.Second
 	// choiceTTL is how long a backup stays open. Until then, the attempt's ID replaces the backup code.
 	choiceTTL = time.Hour
+	// cancelledTTL is how long the next attempt can reuse what a cancelled one has downloaded.
+	cancelledTTL = time.Hour
 )
 
 // Manager restores a circle onto a running blank box. Its exported fields are required. It is safe for
@@ -34,6 +37,8 @@ type Manager struct {
 
 	taskMu   sync.Mutex // serializes the changes of the task
 	stopTask func()     // nil if there is none
+
+	discardAt atomic.Int64 // when Run next looks for a cancelled restore, in Unix seconds
 
 	mu     sync.Mutex // guards status
 	status Status
@@ -136,7 +141,8 @@ func (m *Manager) resume() {
 	})
 }
 
-// Cancel ends the attempt. The downloaded chunks stay for the next one.
+// Cancel ends the attempt. The downloaded chunks stay for the next one, until cancelledTTL has passed
+// or the box restarts.
 func (m *Manager) Cancel() error {
 	m.taskMu.Lock()
 	defer m.taskMu.Unlock()
@@ -147,7 +153,30 @@ func (m *Manager) Cancel() error {
 	}
 	defer unlock()
 	j.IsCancelled = true
+	m.discardAt.Store(time.Now().Add(cancelledTTL).Unix())
 	return m.Box.writeJob(j)
+}
+
+// discardCancelled deletes the files and keys of a cancelled restore when that is due, unless somebody
+// is choosing another date.
+func (m *Manager) discardCancelled() {
+	if time.Now().Unix() < m.discardAt.Load() || m.Status().Backup != nil {
+		return
+	}
+	m.discardAt.Store(time.Now().Add(cancelledTTL).Unix())
+	if !m.Box.readJob().IsCancelled { // locking would create the staging directory
+		return
+	}
+	j, unlock, err := m.Box.lock()
+	if err == nil {
+		defer unlock()
+		if j.IsCancelled {
+			err = m.Box.Discard()
+		}
+	}
+	if err != nil {
+		m.Logger.Warn("cannot discard a cancelled restore", "err", err)
+	}
 }
 
 // Run resumes an interrupted restore. It returns [raftnode.ErrRestartRequired] when a download is
@@ -160,6 +189,7 @@ func (m *Manager) Run(ctx context.Context) error {
 	}
 	defer locked(func() { m.replaceTask(m.Status(), nil) })
 	for locked(m.resume); !m.IsClaimed(); {
+		m.discardCancelled()
 		if replicadir.FileExists(m.Box.staged(readyFile)) {
 			return raftnode.ErrRestartRequired
 		} else if sleep.For(ctx, time.Second) != nil {
