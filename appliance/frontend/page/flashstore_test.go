@@ -1,6 +1,8 @@
 package page
 
 import (
+	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 )
@@ -27,5 +29,17 @@ func TestFlashStore_ChecksOwnerTypeExpiryAndLimit(t *testing.T) {
 	}
 	if len(s.items) != MaxFlashItems {
 		t.Errorf("%d things", len(s.items))
+	}
+}
+
+func TestRedirectFlash_PutsTheMessageInTheQuery(t *testing.T) {
+	for to, want := range map[string]string{"/me": "/me?m=ID", "/me?a=1#apps": "/me?a=1&m=ID#apps", "/me#why?": "/me?m=ID#why?"} {
+		w, store := httptest.NewRecorder(), NewFlashStore(time.Now)
+		q := &Request{Renderer: &Renderer{}, W: w, R: httptest.NewRequest("GET", "/", nil)}
+		q.FlashStore = store
+		q.RedirectFlash(to, Flash{Text: "Saved."})
+		if got := strings.Replace(w.Header().Get("Location"), store.idsOldestFirst[0], "ID", 1); got != want {
+			t.Errorf("the redirect to %s leads to %s, want %s", to, got, want)
+		}
 	}
 }

@@ -363,11 +363,12 @@ func (request *Request) RenderFragment(name, part string, data any) (string, err
 
 // RedirectFlash redirects to a page that shows the flash message.
 func (request *Request) RedirectFlash(to string, n Flash) {
+	base, _, _ := strings.Cut(to, "#") // browsers do not send the fragment
 	sep := "?"
-	if strings.Contains(to, "?") {
+	if strings.Contains(base, "?") {
 		sep = "&"
 	}
-	request.Redirect(to + sep + "m=" + request.FlashStore.Put(request.UserSession.Account, n, time.Hour))
+	request.Redirect(base + sep + "m=" + request.FlashStore.Put(request.UserSession.Account, n, time.Hour) + to[len(base):])
 }
 
 // RedirectWithMessage ends a handler that has succeeded: it redirects to a page that shows text. It
