@@ -213,6 +213,9 @@ night-mutants: ## Check that the tests catch every mutant; replay 200 power cuts
 night-scenarios: ## Simulate a whole day, every kind of disk damage, and rare circle splits
 	$(SIMULATE) $(NIGHT) $(call tagged,night,appliance provision) ./images/disk/card ./images/disk/datadisk
 
+night-decade: ## Take a circle through ten years with 50 fresh seeds; SEED=7 SEEDS=1 repeats one
+	$(SIMULATE) $(NIGHT) -run '^TestDecade$$' $(CIRCLES) -decade-seed $(or $(SEED),$$(date +%y%m%d)00) -decade-seeds $(or $(SEEDS),50)
+
 night-race: ## Run the slower tests under the race detector, too
 	$(RACE) -tags long $(call tagged,(!race \|\| )?long,raftnode appliance provision) ./cmd/redhen
 

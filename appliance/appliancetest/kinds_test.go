@@ -131,6 +131,22 @@ func TestKinds_TheftReviewsClientSecretOfUnknownOrigin(t *testing.T) {
 	})
 }
 
+// splitEffects returns the effect of a split on an item of kind k, in the old circle and in the one
+// that has left. madeWhereLeft says whether a box that leaves has created the item.
+func splitEffects(k *datakind.Kind, madeWhereLeft bool) (old, left datakind.Effect) {
+	switch {
+	case k.Split == datakind.Stopped:
+		return datakind.Kept, datakind.Stopped
+	case k.Split == datakind.IssuerOnly && madeWhereLeft:
+		return datakind.Ended, datakind.Kept
+	case k.Split == datakind.OldCircleOnly && k.Theft == datakind.Replaced: // the old circle replaces what the other side knows
+		return datakind.Replaced, datakind.Ended
+	case k.Split == datakind.OldCircleOnly, k.Split == datakind.IssuerOnly:
+		return datakind.Kept, datakind.Ended
+	}
+	return k.Split, k.Split
+}
+
 func TestKinds_Split(t *testing.T) {
 	withDatedCircle(t, []string{"anna", "bela"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		t, stays, leaves := v.t, boxes[0], boxes[1]
@@ -147,17 +163,7 @@ func TestKinds_Split(t *testing.T) {
 		bela.PostWithPassword("/box/out/own", "bela", "circle", "Ducks").WantText("@own.done|circle=Ducks")
 		sam.settle(leaves)
 		for _, k := range datakind.All() {
-			old, left := k.Split, k.Split
-			switch {
-			case k.Split == datakind.Stopped:
-				old = datakind.Kept
-			case k.Split == datakind.IssuerOnly:
-				old, left = datakind.Ended, datakind.Kept
-			case k.Split == datakind.OldCircleOnly && k.Theft == datakind.Replaced: // the old circle replaces what the other side knows
-				old, left = datakind.Replaced, datakind.Ended
-			case k.Split == datakind.OldCircleOnly:
-				old, left = datakind.Kept, datakind.Ended
-			}
+			old, left := splitEffects(k, true)
 			sam.want(stays, k, old)
 			sam.want(leaves, k, left)
 		}

@@ -48,7 +48,7 @@ func withQuotaEnv(t *testing.T, n int, fn func(w *appliancetest.Env, boxes []*ap
 
 // storedChunkBytes returns the total size of the chunk files on box b.
 func storedChunkBytes(b *appliancetest.Box) (sum int64) {
-	dir := os.DirFS(filepath.Join(b.StateDir, statedir.ChunksDir))
+	dir := os.DirFS(filepath.Join(statedir.DataDir(b.StateDir), statedir.ChunksDir))
 	names, _ := fs.Glob(dir, "??/*")
 	for _, name := range names {
 		if info, err := fs.Stat(dir, name); err == nil {
