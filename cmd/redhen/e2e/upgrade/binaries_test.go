@@ -33,7 +33,14 @@ var buildCache struct {
 	dir        string
 }
 
+// parentCacheEnvVar is set to the parent's buildCache.dir when a test runs in a child process.
+const parentCacheEnvVar = "REDHEN_TEST_BINARIES"
+
 func TestMain(m *testing.M) {
+	if buildCache.dir = os.Getenv(parentCacheEnvVar); buildCache.dir != "" {
+		m.Run()
+		return
+	}
 	var err error
 	if buildCache.dir, err = os.MkdirTemp("", "levels"); err != nil {
 		log.Fatal(err)

@@ -43,15 +43,24 @@ func createCircle(t *testing.T, program string, houses int) *testCircle {
 	t.Helper()
 	c := &testCircle{t: t, dir: t.TempDir()}
 	t.Cleanup(c.stopAndCheckLogs)
-	c.startNewBox(program)
+	for range houses {
+		c.startNewBox(program)
+	}
+	c.joinAllBoxes()
+	return c
+}
+
+// joinAllBoxes creates the circle at box 0, and has the other boxes join it.
+func (c *testCircle) joinAllBoxes() {
+	t, houses := c.t, len(c.boxes)
+	t.Helper()
 	must(t, api.CreateCircle.Run(t.Context(), c.boxes[0].Client, api.CreateCircleRequest{CircleName: "Hens", HouseName: "House 0", BoxName: "box0", KeeperCredentials: api.KeeperCredentials{Login: keeperLogin(0), Password: password}}))
-	for range houses - 1 {
-		must(t, c.joinBox(c.startNewBox(program), c.createInvite(0).Text))
+	for i := 1; i < houses; i++ {
+		must(t, c.joinBox(i, c.createInvite(0).Text))
 	}
 	if houses > 1 {
 		c.waitUntilSafe(houses)
 	}
-	return c
 }
 
 // stopAndCheckLogs stops all boxes and checks that none of them logged an error or a panic.

@@ -14,6 +14,7 @@ import (
 	"redhen/appliance/frontend/api"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/provision/ident"
+	"redhen/provision/statedir"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/storage/kv"
@@ -30,7 +31,7 @@ type stateSummary struct {
 // stateFilePaths returns the paths of a box's state files, keyed by shard.
 func stateFilePaths(b *boxproc.Box) map[string]string {
 	all := map[string]string{}
-	paths, _ := filepath.Glob(filepath.Join(b.StateDir, "shards", "*-*.db")) // the pattern is valid
+	paths, _ := filepath.Glob(filepath.Join(statedir.DataDir(b.StateDir), statedir.ShardsDir, "*-*.db")) // the pattern is valid
 	for _, path := range paths {
 		shard, _, _ := strings.Cut(filepath.Base(path), "-")
 		all[shard] = path
