@@ -274,19 +274,7 @@ func (a *Appliance) checkWebUIServing(ctx context.Context) error {
 	if why := a.DegradedReason(); !why.IsZero() {
 		return fmt.Errorf("the box is degraded: %s", why.Code)
 	}
-	if a.httpListener == nil {
-		return nil
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+a.Addr()+"/healthz", nil)
-	if err != nil {
-		return err
-	}
-	resp, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(req) // bypasses any proxy that the machine has configured
-	if err != nil {
-		return errWebUINotServing
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
+	if a.httpListener != nil && api.CheckWebServer(ctx, a.Addr()) != nil {
 		return errWebUINotServing
 	}
 	return nil

@@ -158,13 +158,10 @@ func (a *app) extractBackup(ctx context.Context, from, to, date string, noLAN bo
 type localTree struct{ tree export.Tree }
 
 // List implements [treeReader].
-func (t localTree) List(ctx context.Context, path string) (list []api.FileEntry, _ error) {
-	for after := ""; ; after = list[len(list)-1].Path {
-		page, err := ops.ListFiles(ctx, t.tree, api.FileQuery{Path: path, After: after})
-		if list = append(list, page...); err != nil || len(page) == 0 || !page[len(page)-1].HasMore {
-			return list, err
-		}
-	}
+func (t localTree) List(ctx context.Context, path string) ([]api.FileEntry, error) {
+	return api.ListAllPages(func(after string) ([]api.FileEntry, error) {
+		return ops.ListFiles(ctx, t.tree, api.FileQuery{Path: path, After: after})
+	})
 }
 
 // Download implements [treeReader].

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
-	"net/http"
 	"strings"
 	"time"
 
@@ -62,17 +61,5 @@ func (a *app) checkHealth(ctx context.Context) error {
 	case box.WebAddress == "" || a.remote != nil:
 		return nil
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+box.WebAddress+"/healthz", nil)
-	if err != nil {
-		return err
-	}
-	resp, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(req) // bypasses any configured proxy
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("its web pages answer %s", resp.Status)
-	}
-	return nil
+	return api.CheckWebServer(ctx, box.WebAddress)
 }

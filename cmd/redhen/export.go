@@ -15,7 +15,6 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/text/unicode/norm"
 
 	"redhen/appliance/feature/site/draft"
 	"redhen/appliance/files/space"
@@ -159,12 +158,9 @@ func (e *spaceExporter) exportTopLevel(ctx context.Context, list []api.FileEntry
 // a space name, and lists its top level. It returns notFound if there is none.
 func (e *spaceExporter) switchToTitle(ctx context.Context, notFound error) ([]api.FileEntry, error) {
 	spaces, err := api.ListSpaces.Get(ctx, e.client)
-	fold := func(title string) string {
-		return norm.NFC.String(strings.ToLower(strings.Join(strings.Fields(title), " ")))
-	}
 	var choices []string
 	for _, sp := range spaces {
-		if sp.Title == "" || fold(sp.Title) != fold(e.spaceName) {
+		if sp.Title == "" || collation.FoldTyped(sp.Title) != collation.FoldTyped(e.spaceName) {
 			continue
 		}
 		if _, err := e.client.ListDir(ctx, sp.Name, "/"); !isNotFound(err) { // a deleted album is still listed

@@ -114,11 +114,17 @@ func (t TreeClient) request(ofSpace, ofAccount Declaration, q FileQuery) (Declar
 
 // List lists a directory.
 func (t TreeClient) List(ctx context.Context, path string) ([]FileEntry, error) {
-	var list []FileEntry
-	for after := ""; ; after = list[len(list)-1].Path {
-		var page []FileEntry
+	return ListAllPages(func(after string) (page []FileEntry, _ error) {
 		op, in := t.request(Declaration(ListSpaceFiles), Declaration(ListAccountFiles), FileQuery{Path: path, After: after, FailsFast: true})
 		err := t.client.call(ctx, op, in, &page)
+		return page, err
+	})
+}
+
+// ListAllPages joins the pages of a directory listing. It calls listPage with each [FileQuery.After].
+func ListAllPages(listPage func(after string) ([]FileEntry, error)) (list []FileEntry, _ error) {
+	for after := ""; ; after = list[len(list)-1].Path {
+		page, err := listPage(after)
 		if list = append(list, page...); err != nil || len(page) == 0 || !page[len(page)-1].HasMore {
 			return list, err
 		}

@@ -188,3 +188,6 @@ func (op RawOp[In]) OpenBody(ctx context.Context, c *Client, in In) (io.ReadClos
 func (op RawOp[In]) Open(ctx context.Context, c *Client, in In) (*http.Response, error) {
 	return c.send(ctx, Declaration(op), in)
 }
+
+// ErrUnconfirmed refuses an operation until the user confirms it with a password or passkey.
+var ErrUnconfirmed = &i18n.Error{Key: "need.password", StableCode: CodeForbidden, Status: http.StatusForbidden, Field: "password"}

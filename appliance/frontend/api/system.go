@@ -2,6 +2,9 @@ package api
 
 import (
 	"cmp"
+	"context"
+	"fmt"
+	"net/http"
 	"net/netip"
 
 	"redhen/appliance/health/degraded"
@@ -92,4 +95,22 @@ func (s FirstBootStatus) IsZero() bool {
 // w.
 func NewFirstBootStatus(w *i18n.Translator, s firstboot.State) FirstBootStatus {
 	return FirstBootStatus{s.Stage, cmp.Or(s.Message.Translate(w), s.EnglishMessage), s.CircleName, NewVerificationWords(s.VerificationWords), s.TranslateProblems(w)}
+}
+
+// CheckWebServer returns an error unless the web server at addr (host:port) answers /healthz. It
+// bypasses any proxy that the machine has configured.
+func CheckWebServer(ctx context.Context, addr string) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+"/healthz", nil)
+	if err != nil {
+		return err
+	}
+	resp, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(req)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return fmt.Errorf("its web pages answer %s", resp.Status)
+	}
+	return nil
 }

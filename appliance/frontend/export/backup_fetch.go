@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-	"golang.org/x/text/unicode/norm"
 
 	"redhen/appliance/feature/spaceprovider"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
 	"redhen/appliance/system/backup"
 	"redhen/appliance/system/backup/format"
@@ -38,13 +38,8 @@ type FetchRequest struct {
 
 // FetchState is the progress or the result of a fetch.
 type FetchState struct {
-	IsRunning    bool
-	BackupTime   time.Time
-	Folder       string // in the user's files; it receives the copy
-	Files        int    // copied so far
-	MissingCount int
-	Missing      []string // the first paths that the backup could not supply
-	Err          error
+	api.BackupFetch
+	Err error // the caller translates it into Failure
 }
 
 // Fetcher copies folders from encrypted backups into the files of their owners, one at a time. It
@@ -75,7 +70,7 @@ func (f *Fetcher) Start(r FetchRequest) error {
 	if f.isBusy {
 		return i18n.Conflict("busy", "fetch.busy")
 	}
-	f.isBusy, f.states[r.User] = true, FetchState{IsRunning: true}
+	f.isBusy, f.states[r.User] = true, FetchState{BackupFetch: api.BackupFetch{IsRunning: true}}
 	f.requests <- r
 	return nil
 }
@@ -201,7 +196,7 @@ func (b *Backup) locate(ctx context.Context, r FetchRequest) (files *space.FS, a
 				spaces[len(list)], list = sp, append(list, space.Info{Name: strings.ReplaceAll(cmp.Or(sp.Title, sp.Name), "/", "-"), IsDir: true})
 			}
 		}
-		n := slices.IndexFunc(list, func(e space.Info) bool { return foldTyped(e.Name) == foldTyped(typed) })
+		n := slices.IndexFunc(list, func(e space.Info) bool { return collation.FoldTyped(e.Name) == collation.FoldTyped(typed) })
 		if sp, ok := spaces[n]; ok {
 			files, at.spaceTitle = b.Files(sp), list[n].Name
 		} else if n >= 0 {
@@ -211,10 +206,6 @@ func (b *Backup) locate(ctx context.Context, r FetchRequest) (files *space.FS, a
 		}
 	}
 	return files, at, nil
-}
-
-func foldTyped(name string) string {
-	return norm.NFC.String(strings.ToLower(strings.Join(strings.Fields(name), " ")))
 }
 
 func notInBackup(tr *i18n.Translator, typed string, beside []space.Info) error {

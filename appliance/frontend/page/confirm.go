@@ -11,10 +11,7 @@ import (
 	"redhen/appliance/i18n"
 )
 
-var (
-	errUnconfirmed  = &i18n.Error{Key: "need.password", StableCode: api.CodeForbidden, Status: http.StatusForbidden, Field: "password"}
-	errStalePasskey = &i18n.Error{Key: "passkey.misfit", StableCode: api.CodeForbidden, Status: http.StatusForbidden, Field: "password"}
-)
+var errStalePasskey = &i18n.Error{Key: "passkey.misfit", StableCode: api.CodeForbidden, Status: http.StatusForbidden, Field: "password"}
 
 // Confirm checks the password or passkey with which the user answered the template "confirm". After
 // it has succeeded, the operations of this request count as confirmed. A refusal refers to the form
@@ -28,7 +25,7 @@ func (request *Request) Confirm() (err error) {
 			err = errStalePasskey
 		}
 	case password == "":
-		err = errUnconfirmed
+		err = api.ErrUnconfirmed
 	default:
 		err = request.UserSession.ConfirmPassword(request.R.Context(), request.Login, password)
 	}
@@ -56,8 +53,8 @@ type Confirmation struct {
 // values of f again. It serves a button that has no room for these fields. Call it after
 // [Request.Confirm] has refused the request.
 func (request *Request) RenderConfirmation(f *Form, c Confirmation) error {
-	err := cmp.Or[error](request.confirmErr, errUnconfirmed)
-	if _, wasAsked := f.Values["password"]; (wasAsked || err != errUnconfirmed) && !f.SetError(err, "password") {
+	err := cmp.Or[error](request.confirmErr, api.ErrUnconfirmed)
+	if _, wasAsked := f.Values["password"]; (wasAsked || err != api.ErrUnconfirmed) && !f.SetError(err, "password") {
 		return err
 	}
 	values := maps.Clone(f.Values)

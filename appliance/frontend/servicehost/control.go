@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"redhen/appliance/feature/service/lease"
@@ -38,17 +37,9 @@ var (
 
 // Runners returns the runners of a service at this box and at all boxes that answer in time.
 func (h *Host) Runners(ctx context.Context, id ident.ShardID) []lease.RunnerStatus {
-	boxes := []ident.BoxID{h.box}
-	for _, link := range h.cfg.Network.LinkStatuses() {
-		boxes = append(boxes, link.Box)
-	}
-	replies := make([][]lease.RunnerStatus, len(boxes))
-	var requests sync.WaitGroup
-	for i, box := range boxes {
-		requests.Go(func() { replies[i], _ = h.control(ctx, box, http.MethodGet, id) })
-	}
-	requests.Wait()
-	all := slices.Concat(replies...)
+	all := slices.Concat(peerhttp.AskAll(h.cfg.Network, h.box, func(box ident.BoxID) ([]lease.RunnerStatus, error) {
+		return h.control(ctx, box, http.MethodGet, id)
+	})...)
 	slices.SortFunc(all, func(a, b lease.RunnerStatus) int { return cmp.Compare(a.RunnerID, b.RunnerID) })
 	return all
 }

@@ -7,7 +7,6 @@ import (
 
 	"redhen/appliance/circle/rejoin"
 	"redhen/appliance/frontend/api"
-	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/i18n"
 	"redhen/provision/pair"
 	"redhen/provision/testtier/testkit"
@@ -59,7 +58,7 @@ func TestAdmission_OperationsRefuseUnconfirmedSession(t *testing.T) {
 		api.InviteBox.Route:  api.InviteBoxRequest{AutoApprove: true},
 		api.CreateGift.Route: api.GiftRequest{HouseName: "Quay", BoxName: "Quay", RecipientLogin: "dora", AutoApprove: true},
 	} {
-		if _, err := w.server.cfg.Operations.Run(t.Context(), session, route, in); err != ops.ErrUnconfirmed {
+		if _, err := w.server.cfg.Operations.Run(t.Context(), session, route, in); err != api.ErrUnconfirmed {
 			t.Errorf("%s: %v", route, err)
 		}
 	}

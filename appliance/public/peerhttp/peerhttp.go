@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"sync"
 	"time"
 
 	"redhen/provision/ident"
@@ -97,3 +98,24 @@ func (l *singleListener) Accept() (conn net.Conn, err error) {
 
 func (*singleListener) Close() error   { return nil }
 func (*singleListener) Addr() net.Addr { return boxAddr("") }
+
+// AskAll calls ask at once for the box self and for every other member that host knows. It returns
+// the answers of the calls that succeed, beginning with that of self.
+func AskAll[T any](host *p2p.Host, self ident.BoxID, ask func(ident.BoxID) (T, error)) (list []T) {
+	boxes := []ident.BoxID{self}
+	for _, link := range host.LinkStatuses() {
+		boxes = append(boxes, link.Box)
+	}
+	answers, errs := make([]T, len(boxes)), make([]error, len(boxes))
+	var calls sync.WaitGroup
+	for i, box := range boxes {
+		calls.Go(func() { answers[i], errs[i] = ask(box) })
+	}
+	calls.Wait()
+	for i, answer := range answers {
+		if errs[i] == nil {
+			list = append(list, answer)
+		}
+	}
+	return list
+}

@@ -185,3 +185,9 @@ func expandUmlauts(name string) string { return umlautReplacer().Replace(norm.NF
 var umlautReplacer = sync.OnceValue(func() *strings.Replacer {
 	return strings.NewReplacer("ä", "ae", "ö", "oe", "ü", "ue", "Ä", "ae", "Ö", "oe", "Ü", "ue", "å", "aa", "Å", "aa", "ø", "oe", "Ø", "oe")
 })
+
+// FoldTyped returns the form in which a whole name that a user has typed is compared. It ignores
+// case, extra spaces and the Unicode normalization form, but keeps accents.
+func FoldTyped(name string) string {
+	return norm.NFC.String(strings.ToLower(strings.Join(strings.Fields(name), " ")))
+}

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"sync"
 	"time"
 
 	"redhen/appliance/public/peerhttp"
@@ -64,23 +63,8 @@ func ask[In, Out any](ctx context.Context, h *Host, box ident.BoxID, path string
 }
 
 // askAll calls local at all boxes at once, and returns the answers that arrive in time.
-func askAll[In, Out any](ctx context.Context, h *Host, path string, in In, local func(context.Context, In) (Out, error)) (list []Out) {
+func askAll[In, Out any](ctx context.Context, h *Host, path string, in In, local func(context.Context, In) (Out, error)) []Out {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
-	boxes := []ident.BoxID{h.cfg.Box}
-	for _, link := range h.cfg.Network.LinkStatuses() {
-		boxes = append(boxes, link.Box)
-	}
-	answers, errs := make([]Out, len(boxes)), make([]error, len(boxes))
-	var calls sync.WaitGroup
-	for i, box := range boxes {
-		calls.Go(func() { answers[i], errs[i] = ask(ctx, h, box, path, in, local) })
-	}
-	calls.Wait()
-	for i, answer := range answers {
-		if errs[i] == nil {
-			list = append(list, answer)
-		}
-	}
-	return list
+	return peerhttp.AskAll(h.cfg.Network, h.cfg.Box, func(box ident.BoxID) (Out, error) { return ask(ctx, h, box, path, in, local) })
 }

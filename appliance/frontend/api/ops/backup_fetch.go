@@ -40,11 +40,10 @@ func (s BackupFetches) start(_ context.Context, by api.Caller, in api.BackupFetc
 func (s BackupFetches) get(_ context.Context, by api.Caller, in api.UserRequest) (api.BackupFetch, error) {
 	user, err := s.Circle.Account(in.As)
 	f := s.Fetcher.State(user.ID)
-	out := api.BackupFetch{IsRunning: f.IsRunning, BackupTime: f.BackupTime, Folder: f.Folder, Files: f.Files, MissingCount: f.MissingCount, Missing: f.Missing}
 	if e := usererror.From(f.Err); e != nil {
-		out.Failure = e.Translate(by.Translator)
+		f.Failure = e.Translate(by.Translator)
 	} else if f.Err != nil {
-		out.Failure = space.ExplainErrorIn(by.Translator, f.Err).String()
+		f.Failure = space.ExplainErrorIn(by.Translator, f.Err).String()
 	}
-	return out, err
+	return f.BackupFetch, err
 }

@@ -193,7 +193,7 @@ func (s Buckets) setRole(ctx context.Context, by api.Caller, in api.BucketMember
 
 func (s Buckets) protect(ctx context.Context, by api.Caller, in api.ProtectBucketRequest) error {
 	if !in.On && by.Credential == api.BySession && !by.IsConfirmed { // a stolen session must not destroy the history
-		return ErrUnconfirmed
+		return api.ErrUnconfirmed
 	}
 	return s.manage(ctx, by, in.BucketRequest, func(ctx context.Context, user ident.AccountID, name string) error {
 		return s.Buckets.SetProtected(ctx, user, name, in.On)

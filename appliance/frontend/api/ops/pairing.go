@@ -107,7 +107,7 @@ const findableTimeout = 10 * time.Second
 // For any other invitation, the approval needs the password.
 func checkAutoApproval(by api.Caller, autoApprove bool) error {
 	if autoApprove && by.Credential == api.BySession && !by.IsConfirmed {
-		return ErrUnconfirmed
+		return api.ErrUnconfirmed
 	}
 	return nil
 }

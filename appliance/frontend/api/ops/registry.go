@@ -23,7 +23,6 @@ var (
 	ErrOtherUser    = refusal("ops.other-user", api.CodeForbidden)
 	ErrRetired      = refusal("ops.retired", api.CodeForbidden)
 	ErrAppPassword  = refusal("update.app-password", api.CodeForbidden)
-	ErrUnconfirmed  = &i18n.Error{Key: "need.password", StableCode: api.CodeForbidden, Status: http.StatusForbidden, Field: "password"}
 )
 
 // The errors for requests that a box does not understand.
@@ -133,7 +132,7 @@ func (r *Registry) checkAccount(by api.Caller, op api.Declaration) error {
 	case op.Access == api.Keeper && !isActiveKeeper(r.cfg.Circle, by.Account):
 		return ErrNotKeeper
 	case op.NeedsPassword && by.Credential == api.BySession && !by.IsConfirmed:
-		return ErrUnconfirmed
+		return api.ErrUnconfirmed
 	}
 	return nil
 }
