@@ -34,10 +34,7 @@ func (a *Appliance) FactoryReset() error {
 // signalReset makes Run return so that the box can be reset.
 func (m *machine) signalReset() {
 	m.log.Info("resetting box")
-	select {
-	case m.factoryResetSignal <- struct{}{}:
-	default: // a reset has already been signalled
-	}
+	sleep.Wake(m.factoryResetSignal)
 }
 
 // waitForReset returns [raftnode.ErrRestartRequired] when a reset is requested, or nil when ctx is

@@ -17,6 +17,7 @@ import (
 	"redhen/appliance/system/release"
 	"redhen/appliance/system/update"
 	"redhen/provision/ident/keyfile"
+	"redhen/provision/sleep"
 	"redhen/provision/statedir"
 	"redhen/raftnode"
 )
@@ -203,11 +204,7 @@ func (s *supervisor) waitInFallback(ctx context.Context, reason degraded.Reason)
 		return err
 	}
 	s.retryDelay = min(cmp.Or(2*s.retryDelay, s.cfg.DegradedRetryDelay), maxRetryDelayMultiple*s.cfg.DegradedRetryDelay)
-	select {
-	case <-ctx.Done():
-	case <-s.fallbackServer.factoryResetSignal:
-	case <-time.After(s.retryDelay):
-	}
+	sleep.UntilWoken(ctx, s.fallbackServer.factoryResetSignal, s.retryDelay)
 	return nil
 }
 

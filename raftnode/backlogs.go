@@ -13,6 +13,7 @@ import (
 
 	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
+	"redhen/provision/sleep"
 	"redhen/provision/statedir"
 	"redhen/provision/wire"
 	"redhen/raftnode/network/backlog"
@@ -250,9 +251,6 @@ func (s *Space) recordDelivery(p *outbox.PendingWrite) {
 		p.AddSentBytes(p.Op.Content.Size)
 	}
 	if s.outbox.Backlog().WriteCount == 0 {
-		select {
-		case s.core.backlogEnded <- struct{}{}:
-		default:
-		}
+		sleep.Wake(s.core.backlogEnded)
 	}
 }

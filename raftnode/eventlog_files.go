@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/sleep"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -35,10 +36,7 @@ func (e *pendingFileEvents) add(t fileEventKey, names ...string) {
 		e.fileNames = map[fileEventKey][]string{}
 	}
 	e.fileNames[t] = append(e.fileNames[t], names...)
-	select {
-	case e.wake <- struct{}{}:
-	default:
-	}
+	sleep.Wake(e.wake)
 }
 
 func (e *pendingFileEvents) drain() map[fileEventKey][]string {

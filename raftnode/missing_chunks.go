@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/sleep"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/storage/chunk"
 	"redhen/raftnode/storage/kv"
@@ -75,12 +76,7 @@ func (m *missingChunks) rescan() {
 	m.wakeFetcher()
 }
 
-func (m *missingChunks) wakeFetcher() {
-	select {
-	case m.fetcherWakeCh <- struct{}{}:
-	default:
-	}
-}
+func (m *missingChunks) wakeFetcher() { sleep.Wake(m.fetcherWakeCh) }
 
 // mayHaveMissing reports whether chunks may be missing locally.
 func (m *missingChunks) mayHaveMissing() bool {

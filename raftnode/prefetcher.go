@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/sleep"
 	"redhen/raftnode/network/peer"
 	"redhen/raftnode/network/transport"
 	"redhen/raftnode/storage/chunk"
@@ -86,10 +87,7 @@ func (p *chunkPrefetcher) handlePrefetchHint(_ context.Context, _ ident.BoxID, h
 	if len(p.hints) < maxQueuedPrefetchHints {
 		p.hints = append(p.hints, h)
 	}
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
+	sleep.Wake(p.wake)
 	return struct{}{}, nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/sleep"
 )
 
 const (
@@ -73,12 +74,7 @@ func (r *replica) onFilesPurged() {
 }
 
 // requestReclaim schedules the removal of garbage, which happens if the disk is low on space.
-func (rm *diskReclaimer) requestReclaim() {
-	select {
-	case rm.wake <- struct{}{}:
-	default:
-	}
-}
+func (rm *diskReclaimer) requestReclaim() { sleep.Wake(rm.wake) }
 
 // runGarbageClearing collects garbage whenever requestReclaim asks for it. It retries with growing
 // delays while garbage collection is blocked or another box does not report which chunks it uses.

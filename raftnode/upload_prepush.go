@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"redhen/provision/sleep"
 	"redhen/raftnode/storage/chunk"
 )
 
@@ -91,10 +92,7 @@ func (p *prePusher) nextBatch(sent int) (hs []chunk.Hash) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.sentBytes += int64(sent) * chunk.MaxSize
-	select {
-	case p.progress <- struct{}{}:
-	default:
-	}
+	sleep.Wake(p.progress)
 	n := min(len(p.queue), p.batchSize)
 	if hs, p.queue = p.queue[:n:n], p.queue[n:]; n == 0 {
 		if p.senderCount--; p.senderCount == 0 {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"redhen/provision/sleep"
 )
 
 // workQueue is an unbounded queue of work for one goroutine. Because put never blocks, two
@@ -22,10 +24,7 @@ func (q *workQueue) put(f func()) {
 	q.mu.Lock()
 	q.pending = append(q.pending, f)
 	q.mu.Unlock()
-	select {
-	case q.ready <- struct{}{}:
-	default:
-	}
+	sleep.Wake(q.ready)
 }
 
 // drain removes and returns all queued work, in order.

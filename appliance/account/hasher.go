@@ -11,6 +11,7 @@ import (
 	"golang.org/x/crypto/argon2"
 	"golang.org/x/text/unicode/norm"
 
+	"redhen/provision/slots"
 	"redhen/provision/wire"
 )
 
@@ -90,10 +91,8 @@ func (h *Hasher) deriveKey(ctx context.Context, k kdfParams, password string) ([
 		return nil, ErrHasherBusy
 	}
 	defer func() { <-h.queueSlots }()
-	select {
-	case h.runSlots <- struct{}{}:
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := slots.Acquire(ctx, h.runSlots); err != nil {
+		return nil, err
 	}
 	defer func() { <-h.runSlots }()
 	if k.MemoryKiB == MaxHashMemoryKiB {

@@ -11,6 +11,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2papi"
 	"redhen/provision/roster"
+	"redhen/provision/sleep"
 	"redhen/provision/statedir"
 	"redhen/provision/wire"
 	"redhen/raftnode/fsm/circlestate"
@@ -100,10 +101,7 @@ func (c *Circle) AdmitBox(ctx context.Context, change roster.Change, level uint6
 // circle state. Until the local state catches up, the p2p host connects to the members of r.
 func (c *Circle) SetPendingRoster(r *roster.State) {
 	c.pendingRoster.Store(r)
-	select {
-	case c.pendingRosterChanged <- struct{}{}:
-	default:
-	}
+	sleep.Wake(c.pendingRosterChanged)
 }
 
 // latestRoster returns the newest roster that this box knows, which the local circle state may not

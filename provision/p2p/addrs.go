@@ -16,6 +16,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p/lan"
 	"redhen/provision/p2p/netaddr"
+	"redhen/provision/sleep"
 )
 
 // isDirectConn reports whether the connection does not go through a relay.
@@ -211,7 +212,7 @@ func (h *Host) runAddrRecordPublisher(ctx context.Context) {
 		if !h.cfg.IsLocked && h.addrBook.UpdateOwnRecord(h.Addrs(), h.MemberRelays(), h.accessPolicy.pairingWindowEnd(), h.ReachabilityOf(h.self)) {
 			h.wakeAllLinks()
 			h.notifyChanged()
-			trySignal(h.reachabilitySignal)
+			sleep.Wake(h.reachabilitySignal)
 		}
 		ended := ctx.Err() != nil // read before saving, so that the last save includes all changes
 		if h.addrBook.TimeUntilSave(lastSaved) == 0 || ended {

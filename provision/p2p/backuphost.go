@@ -12,6 +12,7 @@ import (
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/p2p/netaddr"
 	"redhen/provision/p2p/relayauth"
+	"redhen/provision/sleep"
 	"redhen/provision/wire"
 )
 
@@ -114,7 +115,7 @@ func (h *Host) setBackupLinks(backupHost *Host, links []relayauth.BackupLink) {
 		delete(state.backupLinks, backupHost)
 	}
 	state.backupLinksVersion++
-	trySignal(state.wake)
+	sleep.Wake(state.wake)
 }
 
 // syncBackupLinks registers the backup links at the relay server r if they have changed.

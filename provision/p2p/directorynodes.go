@@ -15,6 +15,7 @@ import (
 	"redhen/provision/p2p/netaddr"
 	"redhen/provision/p2p/portmap"
 	"redhen/provision/p2p/rendezvous"
+	"redhen/provision/sleep"
 	"redhen/provision/statedir"
 )
 
@@ -134,7 +135,7 @@ func (h *Host) CanBeFound(ctx context.Context) bool {
 		return hasAnswered, isPending && !hasAnswered
 	}
 	if _, isPending := state(); isPending {
-		trySignal(h.directories.refreshSignal)
+		sleep.Wake(h.directories.refreshSignal)
 	}
 	isDialable := h.isDialableFromOutside()
 	if !isDialable || len(h.DirectoryNodes()) == 0 {

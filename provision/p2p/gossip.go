@@ -12,6 +12,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/p2p/p2papi"
+	"redhen/provision/sleep"
 	"redhen/provision/wire"
 )
 
@@ -92,8 +93,8 @@ func (h *Host) handleAddrRecords(_ context.Context, from ident.BoxID, s Stream) 
 		}
 	}
 	if anyNew {
-		trySignal(h.republishAddrsSignal)
-		trySignal(h.rentedRelayState.wake)
+		sleep.Wake(h.republishAddrsSignal)
+		sleep.Wake(h.rentedRelayState.wake)
 		h.wakeAllLinks()
 		h.notifyChanged()
 	}
@@ -112,8 +113,8 @@ func (h *Host) AddAddrRecord(raw []byte) error {
 	}
 	if isNew {
 		h.notifyNewRoute(box)
-		trySignal(h.republishAddrsSignal)
-		trySignal(h.rentedRelayState.wake)
+		sleep.Wake(h.republishAddrsSignal)
+		sleep.Wake(h.rentedRelayState.wake)
 		h.notifyChanged()
 	}
 	return nil

@@ -75,7 +75,7 @@ func (h *Host) watchConnections(ctx context.Context, wg *sync.WaitGroup) {
 			h.forgetRelayObservedAddr(c)
 			h.wakeLink(toBoxID(c.RemotePeer()))
 			if h.accessPolicy.isRentedRelay(toBoxID(c.RemotePeer())) {
-				trySignal(h.rentedRelayState.wake)
+				sleep.Wake(h.rentedRelayState.wake)
 			}
 			h.notifyChanged()
 		},
@@ -154,7 +154,7 @@ func (h *Host) removeConnState(c network.Conn, st *connHeartbeatState) {
 		h.forgetObservedAddr(st.ownAddrSeenByPeer)
 	}
 	h.mu.Unlock()
-	trySignal(h.republishAddrsSignal)
+	sleep.Wake(h.republishAddrsSignal)
 }
 
 // runHeartbeatLoop sends heartbeats until the connection ends. It closes the connection if the peer
@@ -253,7 +253,7 @@ func (h *Host) recordHeartbeatReply(st *connHeartbeatState, rtt time.Duration, r
 	}
 	h.mu.Unlock()
 	if isNewAddr {
-		trySignal(h.republishAddrsSignal)
+		sleep.Wake(h.republishAddrsSignal)
 	}
 	if first {
 		h.notifyChanged()

@@ -86,7 +86,7 @@ func (h *Host) runIPFSAnnouncements(ctx context.Context, client *rendezvous.DHTC
 			}
 		}
 		client.CloseIdleConns()
-		waitForSignal(ctx, h.ipfs.wake, ipfsPollInterval)
+		sleep.UntilWoken(ctx, h.ipfs.wake, ipfsPollInterval)
 	}
 }
 

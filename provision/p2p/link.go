@@ -15,6 +15,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2papi"
+	"redhen/provision/sleep"
 )
 
 const (
@@ -97,7 +98,7 @@ func (h *Host) SetMembers(members []Member) error {
 	})
 	h.closeDisallowedConns()
 	if len(removed)+len(added) > 0 {
-		trySignal(h.membersChanged)
+		sleep.Wake(h.membersChanged)
 		h.notifyChanged()
 	}
 	return nil
@@ -157,7 +158,7 @@ func (h *Host) wakeLink(box ident.BoxID) {
 	l := h.memberLinks[box]
 	h.mu.Unlock()
 	if l != nil {
-		trySignal(l.wake)
+		sleep.Wake(l.wake)
 	}
 }
 
@@ -176,7 +177,7 @@ func (h *Host) notifyNewRoute(box ident.BoxID) {
 			time.AfterFunc(newRouteDialGracePeriod, l.cancelDial)
 		}
 		l.hasNewRoute.Store(true)
-		trySignal(l.wake)
+		sleep.Wake(l.wake)
 	}
 }
 
@@ -185,7 +186,7 @@ func (h *Host) wakeAllLinks() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, l := range h.memberLinks {
-		trySignal(l.wake)
+		sleep.Wake(l.wake)
 	}
 }
 
@@ -285,7 +286,7 @@ func (h *Host) updateLinkState(l *memberLink, state LinkState) {
 	l.state = state
 	l.nextDirectUpgradeAt = time.Now().Add(firstDirectUpgradeDelay) // let libp2p try its automatic hole punch first
 	if state == LinkDirect {
-		trySignal(h.reachabilitySignal)
+		sleep.Wake(h.reachabilitySignal)
 		if l.owner == "" {
 			h.notifyNewRelay(l.box)
 		}
@@ -305,7 +306,7 @@ func (h *Host) updateLinkState(l *memberLink, state LinkState) {
 	delete(h.relayReservationExpiries, l.box)
 	h.mu.Unlock()
 	l.nextRelayReservationAt = time.Time{}
-	trySignal(h.republishAddrsSignal)
+	sleep.Wake(h.republishAddrsSignal)
 }
 
 // LinkStatuses returns the connection status of each member, sorted by box ID.

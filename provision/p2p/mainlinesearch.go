@@ -95,9 +95,9 @@ func (h *Host) setMainlineObservation(seen mainline.Observation) {
 	}
 	h.directories.mainlineObservation = seen
 	for _, s := range h.searches {
-		trySignal(s.wake)
+		sleep.Wake(s.wake)
 	}
-	trySignal(h.republishAddrsSignal)
+	sleep.Wake(h.republishAddrsSignal)
 }
 
 // recordExchange publishes this box's record for one search and reads the other box's record. One
@@ -132,7 +132,7 @@ func (e *recordExchange) run(ctx context.Context) {
 		if e.isPublishingDue() && e.puts.Wait(ctx) == nil {
 			e.publish(ctx)
 		}
-		waitForSignal(ctx, e.s.wake, min(untilLookup(), probeInterval))
+		sleep.UntilWoken(ctx, e.s.wake, min(untilLookup(), probeInterval))
 	}
 }
 
@@ -235,7 +235,7 @@ func (h *Host) keepDiallingJoiner(ctx context.Context, s *search) {
 		joiner, addrs := s.peer, s.mainlineAddrs
 		h.mu.Unlock()
 		if len(addrs) == 0 || h.IsConnected(joiner) {
-			waitForSignal(ctx, changed, time.Hour)
+			sleep.UntilWoken(ctx, changed, time.Hour)
 			continue
 		}
 		_ = h.dialNonMember(ctx, joiner, addrs) // the loop retries

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"redhen/provision/p2p/p2papi"
+	"redhen/provision/sleep"
 )
 
 // SimulateOutage closes all links and refuses every box, member or not, for d or
@@ -20,7 +21,7 @@ func (h *Host) SimulateOutage(d time.Duration) {
 		defer h.mu.Unlock()
 		for _, l := range h.memberLinks {
 			l.hasNewRoute.Store(true) // redial without backoff
-			trySignal(l.wake)
+			sleep.Wake(l.wake)
 		}
 	})
 }

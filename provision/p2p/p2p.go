@@ -402,24 +402,4 @@ func (h *Host) notifyChanged() {
 	h.mu.Unlock()
 }
 
-// trySignal sends on a channel of capacity 1 without blocking. It does nothing if a signal is
-// already pending.
-func trySignal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
-// waitForSignal returns when c delivers a signal, when d has passed, or when ctx is done.
-func waitForSignal(ctx context.Context, c <-chan struct{}, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-	case <-t.C:
-	case <-c:
-	}
-}
-
 func toBoxID(p peer.ID) ident.BoxID { return ident.BoxID(p.String()) }

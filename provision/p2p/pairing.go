@@ -13,6 +13,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p/netaddr"
 	"redhen/provision/p2p/p2papi"
+	"redhen/provision/sleep"
 )
 
 const (
@@ -97,7 +98,7 @@ func (h *Host) dialNonMember(ctx context.Context, box ident.BoxID, addrs []ma.Mu
 // immediately, without having reported its protocols.
 func (h *Host) isAcceptedBy(ctx context.Context, p peer.ID) bool {
 	if _, conns := h.connectionsTo(p); len(conns) > 0 {
-		waitForSignal(ctx, h.identifyService.IdentifyWait(conns[0]), pairingDialTimeout)
+		sleep.UntilWoken(ctx, h.identifyService.IdentifyWait(conns[0]), pairingDialTimeout)
 	}
 	protocols, _ := h.libp2pHost.Peerstore().GetProtocols(p)
 	return len(protocols) > 0 && h.IsConnected(toBoxID(p))
@@ -110,7 +111,7 @@ func (h *Host) waitUntil(ctx context.Context, d time.Duration, cond func() bool)
 		if ok := cond(); ok || ctx.Err() != nil || !time.Now().Before(deadline) {
 			return ok
 		}
-		waitForSignal(ctx, changed, time.Until(deadline))
+		sleep.UntilWoken(ctx, changed, time.Until(deadline))
 	}
 }
 
@@ -169,8 +170,8 @@ func (h *Host) DisconnectPairingPartner(to PairingTarget) {
 func (h *Host) OpenPairingWindow(until time.Time) {
 	h.accessPolicy.setPairingWindowEnd(until)
 	h.notifyChanged()
-	trySignal(h.republishAddrsSignal)
-	trySignal(h.rentedRelayState.wake)
+	sleep.Wake(h.republishAddrsSignal)
+	sleep.Wake(h.rentedRelayState.wake)
 }
 
 // ClosePairingWindow ends the period that [Host.OpenPairingWindow] started: it stops accepting
@@ -178,8 +179,8 @@ func (h *Host) OpenPairingWindow(until time.Time) {
 func (h *Host) ClosePairingWindow() {
 	h.accessPolicy.setPairingWindowEnd(time.Time{})
 	h.closeDisallowedConns()
-	trySignal(h.republishAddrsSignal)
-	trySignal(h.rentedRelayState.wake)
+	sleep.Wake(h.republishAddrsSignal)
+	sleep.Wake(h.rentedRelayState.wake)
 }
 
 // SetOpenTickets sets the tickets whose holders the host looks for in the Mainline directory and

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"redhen/provision/p2p/portmap"
+	"redhen/provision/sleep"
 	"redhen/provision/statedir"
 )
 
@@ -31,7 +32,7 @@ func (h *Host) updatePortMapStatus(r portmap.Report) {
 	h.mu.Unlock()
 	if changed {
 		h.log.Info("port mapping status changed", "says", r.Status.String(), "outside", r.Addrs)
-		trySignal(h.reachabilitySignal)
-		trySignal(h.republishAddrsSignal)
+		sleep.Wake(h.reachabilitySignal)
+		sleep.Wake(h.republishAddrsSignal)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p/netaddr"
 	"redhen/provision/p2p/rendezvous"
+	"redhen/provision/sleep"
 )
 
 // A public relay is a peer of the IPFS DHT that forwards the first messages between two boxes.
@@ -204,8 +205,8 @@ func (h *Host) recordRelayObservedAddr(id event.EvtPeerIdentificationCompleted) 
 		h.observedAddrCounts[a]++
 	}
 	h.mu.Unlock()
-	trySignal(h.republishAddrsSignal)
-	trySignal(h.ipfs.wake)
+	sleep.Wake(h.republishAddrsSignal)
+	sleep.Wake(h.ipfs.wake)
 }
 
 // forgetRelayObservedAddr forgets the public address of this box that a public relay reported on c,
@@ -219,5 +220,5 @@ func (h *Host) forgetRelayObservedAddr(c network.Conn) {
 	}
 	delete(h.ipfs.ownAddrsSeenByRelays, c)
 	h.forgetObservedAddr(a)
-	trySignal(h.ipfs.wake)
+	sleep.Wake(h.ipfs.wake)
 }

@@ -94,7 +94,7 @@ func (h *Host) setDialBackOutcome(v dialBackOutcome) {
 		h.log.Info("external reachability changed", "at", v.reachableAddrs)
 		h.notifyChanged()
 	}
-	trySignal(h.republishAddrsSignal)
+	sleep.Wake(h.republishAddrsSignal)
 }
 
 // dialBackCandidates returns, in random order, the members that can test reachability. They must be

@@ -3,6 +3,7 @@ package p2p
 import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2papi"
+	"redhen/provision/sleep"
 )
 
 // AddrRecords returns the signed address records of this box and of all boxes in its address book.
@@ -25,6 +26,6 @@ func (h *Host) ImportAddrRecords(records [][]byte, want func(ident.BoxID) bool) 
 			h.notifyNewRoute(box)
 		}
 	}
-	trySignal(h.republishAddrsSignal)
+	sleep.Wake(h.republishAddrsSignal)
 	return h.addrBook.Save()
 }

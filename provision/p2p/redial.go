@@ -21,6 +21,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/p2p/netaddr"
+	"redhen/provision/sleep"
 )
 
 const (
@@ -385,7 +386,7 @@ func (h *Host) maintainRelayReservation(ctx context.Context, l *memberLink) {
 	h.mu.Lock()
 	h.relayReservationExpiries[l.box] = until
 	h.mu.Unlock()
-	trySignal(h.republishAddrsSignal)
+	sleep.Wake(h.republishAddrsSignal)
 }
 
 // makeRoomForReservation reports whether this box may hold a relay reservation at the member box.

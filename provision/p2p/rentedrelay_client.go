@@ -20,6 +20,7 @@ import (
 	"redhen/provision/p2p/netaddr"
 	"redhen/provision/p2p/relayauth"
 	"redhen/provision/roster"
+	"redhen/provision/sleep"
 	"redhen/provision/wire"
 )
 
@@ -87,7 +88,7 @@ func (h *Host) SetRentedRelays(relays []addrbook.RentedRelay, chain func() [][]b
 	}
 	h.rentedRelayState.configuredRelays, h.rentedRelayState.getRosterChain = slices.Clone(relays), chain
 	h.mu.Unlock()
-	trySignal(h.rentedRelayState.wake)
+	sleep.Wake(h.rentedRelayState.wake)
 }
 
 // SetExcludedRentedRelays sets the relays that this box does not use merely because another box's
@@ -97,7 +98,7 @@ func (h *Host) SetExcludedRentedRelays(ids []ident.BoxID) {
 	h.mu.Lock()
 	h.rentedRelayState.excludedRelays = slices.Clone(ids)
 	h.mu.Unlock()
-	trySignal(h.rentedRelayState.wake)
+	sleep.Wake(h.rentedRelayState.wake)
 }
 
 // SetVisitorHostnames asks the circle's relay servers, if they accept web visitors from the
@@ -107,7 +108,7 @@ func (h *Host) SetVisitorHostnames(names func() []string) {
 	h.mu.Lock()
 	h.rentedRelayState.getVisitorHostnames = names
 	h.mu.Unlock()
-	trySignal(h.rentedRelayState.wake)
+	sleep.Wake(h.rentedRelayState.wake)
 }
 
 // RefreshRentedRelays makes the host announce changed hostnames and retry failed reservations now,
@@ -119,7 +120,7 @@ func (h *Host) RefreshRentedRelays() {
 	}
 	clear(h.rentedRelayState.retryDelay)
 	h.mu.Unlock()
-	trySignal(h.rentedRelayState.wake)
+	sleep.Wake(h.rentedRelayState.wake)
 }
 
 // ActiveRentedRelays returns the rented relays (relay servers outside the circle) at which this box
@@ -227,7 +228,7 @@ func (h *Host) wakeRentedRelayWorkers(ctx context.Context, wg *sync.WaitGroup, w
 			workers[r] = wake
 			wg.Go(func() { h.runRentedRelayWorker(ctx, wg, r, wake) })
 		}
-		trySignal(workers[r])
+		sleep.Wake(workers[r])
 	}
 }
 
@@ -284,7 +285,7 @@ func (h *Host) dropRentedReservation(r addrbook.RentedRelay) {
 	}
 	h.mu.Unlock()
 	if held {
-		trySignal(h.republishAddrsSignal)
+		sleep.Wake(h.republishAddrsSignal)
 	}
 }
 
@@ -321,7 +322,7 @@ func (h *Host) reserveAtRentedRelay(ctx context.Context, r addrbook.RentedRelay,
 	if !isRenewal && (h.cfg.IsLocked || h.isBackupHost() || len(h.accessPolicy.memberUnlockIdentities()) > 0) {
 		h.notifyNewRelay(r.Box) // a locked start connects twice, and must not wait for two dial timeouts
 	}
-	trySignal(h.republishAddrsSignal)
+	sleep.Wake(h.republishAddrsSignal)
 }
 
 // reserveAtLegacyRelay retries a reservation at a relay server that may run an older release. chain

@@ -11,6 +11,7 @@ import (
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/p2p/p2papi"
 	"redhen/provision/roster"
+	"redhen/provision/sleep"
 	"redhen/provision/wire"
 )
 
@@ -83,7 +84,7 @@ func TestRentedRelay_ResendsHostnamesUntilAnswered(t *testing.T) {
 				if time.Since(begun) > testTimeout {
 					t.Fatal("the relay never answers")
 				}
-				trySignal(box.rentedRelayState.wake)
+				sleep.Wake(box.rentedRelayState.wake)
 			}
 			if _, _, known := relay.BoxesForHostname("hens.test"); known == old {
 				t.Errorf("the relay knows the name: %t", known)

@@ -10,6 +10,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 
 	"redhen/provision/ident"
+	"redhen/provision/sleep"
 )
 
 const (
@@ -83,7 +84,7 @@ func (h *Host) lookupInterval(s *search, d Directory) time.Duration {
 func (h *Host) speedUpSearches() {
 	for _, s := range h.searches {
 		s.fastSince = time.Now()
-		trySignal(s.wake)
+		sleep.Wake(s.wake)
 	}
 }
 
@@ -207,7 +208,7 @@ func (h *Host) runDirectories(ctx context.Context) {
 		case len(enabled) == 0:
 			wait = time.Hour
 		}
-		waitForSignal(ctx, changed, wait)
+		sleep.UntilWoken(ctx, changed, wait)
 	}
 }
 
@@ -264,6 +265,6 @@ func (h *Host) runForEachSearch(ctx context.Context, run func(context.Context, *
 			}
 		}
 		started = current
-		waitForSignal(ctx, changed, time.Hour)
+		sleep.UntilWoken(ctx, changed, time.Hour)
 	}
 }

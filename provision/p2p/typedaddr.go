@@ -20,6 +20,7 @@ import (
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/p2p/netaddr"
 	"redhen/provision/p2p/p2papi"
+	"redhen/provision/sleep"
 	"redhen/provision/statedir"
 	"redhen/provision/wire"
 )
@@ -138,7 +139,7 @@ func (h *Host) storeTypedAddr(box ident.BoxID, text string, section func(typedAd
 	t.file = next
 	delete(t.resolved, section(old)[box])
 	t.mu.Unlock()
-	trySignal(t.wake)
+	sleep.Wake(t.wake)
 	h.notifyNewAddrs(box)
 	return nil
 }
@@ -173,7 +174,7 @@ func (h *Host) retainTypedAddrs(addrs map[ident.BoxID]string) map[ident.BoxID]st
 // notifyNewAddrs publishes the addresses of this box again, or redials another box.
 func (h *Host) notifyNewAddrs(box ident.BoxID) {
 	if box == h.self {
-		trySignal(h.republishAddrsSignal)
+		sleep.Wake(h.republishAddrsSignal)
 	} else {
 		h.notifyNewRoute(box)
 	}
@@ -200,7 +201,7 @@ func (h *Host) resolveTypedAddr(ctx context.Context, box ident.BoxID) (addrs []n
 			t.mu.Lock()
 			t.slow[text] = box
 			t.mu.Unlock()
-			trySignal(t.wake)
+			sleep.Wake(t.wake)
 		}
 	}
 	return addrs

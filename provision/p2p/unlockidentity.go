@@ -4,6 +4,7 @@ import (
 	"maps"
 
 	"redhen/provision/ident"
+	"redhen/provision/sleep"
 )
 
 // SetUnlockIdentities sets the unlock identity of each box. A box whose disk is locked cannot read
@@ -32,7 +33,7 @@ func (h *Host) SetUnlockIdentities(byBox map[ident.BoxID]ident.BoxID) {
 	h.syncUnlockLinks()
 	h.mu.Unlock()
 	h.closeDisallowedConns()
-	trySignal(h.membersChanged)
+	sleep.Wake(h.membersChanged)
 	h.notifyChanged()
 }
 
@@ -73,7 +74,7 @@ func (h *Host) redialOtherIdentity(lost *memberLink) {
 	for _, l := range h.memberLinks {
 		if l.owner == lost.box || l.box == lost.owner {
 			l.hasNewRoute.Store(true)
-			trySignal(l.wake)
+			sleep.Wake(l.wake)
 		}
 	}
 }

@@ -28,3 +28,19 @@ func TestFor_EndsWithDurationOrContext(t *testing.T) {
 		})
 	}
 }
+
+func TestWake_KeepsOneSignalPending(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
+		defer cancel()
+		wake, start := make(chan struct{}, 1), time.Now()
+		Wake(wake)
+		Wake(wake)
+		// The signal ends the first wait, the duration the second, and the context the third.
+		for _, want := range []time.Duration{0, time.Minute, 90 * time.Second} {
+			if UntilWoken(ctx, wake, time.Minute); time.Since(start) != want {
+				t.Errorf("the wait ended after %v, want %v", time.Since(start), want)
+			}
+		}
+	})
+}

@@ -1,7 +1,10 @@
 // Package slots limits how many connections, requests or bytes each client has at a time.
 package slots
 
-import "sync"
+import (
+	"context"
+	"sync"
+)
 
 // Counter counts the slots that each key holds. The zero value is ready to use. It is safe for
 // concurrent use.
@@ -29,4 +32,15 @@ func (c *Counter[K]) Acquire(key K, limit int) (release func(), ok bool) {
 			delete(c.held, key)
 		}
 	}), true
+}
+
+// Acquire takes a slot of a semaphore by sending on it, or returns the error of ctx. The caller
+// releases the slot by receiving from the semaphore.
+func Acquire(ctx context.Context, semaphore chan<- struct{}) error {
+	select {
+	case semaphore <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }

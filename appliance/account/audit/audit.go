@@ -25,6 +25,7 @@ import (
 	"redhen/appliance/i18n"
 	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
+	"redhen/provision/sleep"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -106,10 +107,7 @@ func (l *Log) Record(user ident.AccountID, kind Kind, subject string, credential
 	r.NeedsMail = r.NeedsMail || !kind.isRead() || !l.isRecent(r.LastMailAt, readReportInterval)
 	l.outbox[key] = r
 	l.save()
-	select {
-	case l.wake <- struct{}{}:
-	default:
-	}
+	sleep.Wake(l.wake)
 }
 
 // RecordCommand is like [Log.Record] for a command that has ended with err. It records nothing if the

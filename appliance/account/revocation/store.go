@@ -110,10 +110,7 @@ func (store *Store) Revoke(ctx context.Context, account ident.AccountID, session
 	if store.syncWithCircle(ctx) == nil {
 		return true
 	}
-	select {
-	case store.syncRequested <- struct{}{}:
-	default:
-	}
+	sleep.Wake(store.syncRequested)
 	return false
 }
 

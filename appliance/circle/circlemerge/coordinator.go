@@ -23,6 +23,7 @@ import (
 	"redhen/provision/p2p/p2papi"
 	"redhen/provision/pair"
 	"redhen/provision/roster"
+	"redhen/provision/sleep"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -105,12 +106,7 @@ func (r *Coordinator) Run(ctx context.Context) error {
 	}
 }
 
-func (r *Coordinator) wake() {
-	select {
-	case r.wakeup <- struct{}{}:
-	default:
-	}
-}
+func (r *Coordinator) wake() { sleep.Wake(r.wakeup) }
 
 // readState calls fn with a view of the circle state. It returns [circle.ErrNoCircle] if this box
 // is not in a circle.

@@ -7,6 +7,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/pair"
 	"redhen/provision/roster"
+	"redhen/provision/sleep"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -35,10 +36,7 @@ func (manager *Manager) RecordSignOfLife(id ident.AccountID) {
 		return
 	}
 	manager.reportSignsOfLife(context.Background())
-	select {
-	case manager.wakeup <- struct{}{}:
-	default:
-	}
+	sleep.Wake(manager.wakeup)
 }
 
 // reportSignsOfLife tells the circle which keepers have been active on this box, which cancels any

@@ -21,6 +21,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
 	"redhen/provision/sleep"
+	"redhen/provision/slots"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -196,12 +197,10 @@ func (s *Service) loadAlbumActivity(ctx context.Context, id ident.ShardID, old *
 	if err != nil || old != nil && old.digest == digest {
 		return old, err
 	}
-	select {
-	case s.albumScanSlots <- struct{}{}:
-		defer func() { <-s.albumScanSlots }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := slots.Acquire(ctx, s.albumScanSlots); err != nil {
+		return nil, err
 	}
+	defer func() { <-s.albumScanSlots }()
 	a, err := readAlbumActivity(ctx, id, source, int(s.maxGroupsPerAlbum.Load()), old)
 	if err == nil {
 		a.digest = digest

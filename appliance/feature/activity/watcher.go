@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"redhen/provision/sleep"
 )
 
 const (
@@ -79,12 +81,7 @@ func (w *watcher[T]) setHasLocalReplica(isLocal bool) {
 	w.hasLocalReplica = isLocal
 }
 
-func (w *watcher[T]) requestLoad() {
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
-}
+func (w *watcher[T]) requestLoad() { sleep.Wake(w.wake) }
 
 // run loads the value, and reloads it after each change or request, until ctx is done.
 func (w *watcher[T]) run(ctx context.Context) {

@@ -23,6 +23,7 @@ import (
 
 	"redhen/appliance/account/vault"
 	"redhen/provision/ident"
+	"redhen/provision/sleep"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/storage/manifest"
@@ -113,10 +114,7 @@ func (t *Tracker) add(id ident.AccountID, change accountRecord, deleted ...conte
 		}
 		u.changeCount++
 	})
-	select {
-	case t.wake <- struct{}{}:
-	default:
-	}
+	sleep.Wake(t.wake)
 }
 
 func (t *Tracker) addToDevice(id ident.AccountID, device string, r record) {

@@ -11,6 +11,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/photometa"
 	"redhen/appliance/media/resample"
+	"redhen/provision/slots"
 )
 
 // MaxCaptionBytes is the maximum length of a caption.
@@ -94,7 +95,7 @@ func (l *Library) rotate(ctx context.Context, j fileVersion, jpeg []byte, fullSc
 	if rotated, ok := l.imageCache.Get(key); ok {
 		return rotated, nil
 	}
-	if err := acquireSem(ctx, l.decodeSem); err != nil {
+	if err := slots.Acquire(ctx, l.decodeSem); err != nil {
 		return nil, err
 	}
 	defer releaseSem(l.decodeSem)

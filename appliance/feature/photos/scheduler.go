@@ -7,17 +7,8 @@ import (
 
 	"redhen/appliance/feature/photos/thumbstore"
 	"redhen/appliance/files/space"
+	"redhen/provision/slots"
 )
-
-// acquireSem acquires a channel semaphore, or returns the error of ctx.
-func acquireSem(ctx context.Context, sem chan<- struct{}) error {
-	select {
-	case sem <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
 
 func releaseSem(sem <-chan struct{}) { <-sem }
 
@@ -73,7 +64,7 @@ func (s *priorityScheduler) runForeground(ctx context.Context, p imageKey, work 
 
 // runBackground runs work when there is no foreground work, and restarts it if it is preempted.
 func (s *priorityScheduler) runBackground(ctx context.Context, p imageKey, work func(context.Context) error) error {
-	if err := acquireSem(ctx, s.backgroundSem); err != nil {
+	if err := slots.Acquire(ctx, s.backgroundSem); err != nil {
 		return err
 	}
 	defer releaseSem(s.backgroundSem)

@@ -9,13 +9,14 @@ import (
 	"redhen/appliance/feature/photos/thumbstore"
 	"redhen/provision/lru"
 	"redhen/provision/sleep"
+	"redhen/provision/slots"
 )
 
 func TestScheduler_ForegroundPreemptsBackground(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		decoder := make(chan struct{}, 1)
 		work := func(ctx context.Context) error {
-			acquireSem(context.Background(), decoder)
+			slots.Acquire(context.Background(), decoder)
 			defer releaseSem(decoder)
 			_ = sleep.For(ctx, 10*time.Second)
 			return ctx.Err()

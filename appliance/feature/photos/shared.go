@@ -6,6 +6,7 @@ import (
 
 	"redhen/appliance/feature/photos/timeline"
 	"redhen/appliance/files/space"
+	"redhen/provision/slots"
 )
 
 // backgroundLoadTimeout limits how long a timeline goes on loading after its user has stopped
@@ -16,7 +17,7 @@ const backgroundLoadTimeout = 5 * time.Minute
 // timeline goes on loading for a later call: a box without a replica has to fetch every file name.
 func (l *Library) LoadShared(ctx context.Context, fs *space.FS, source timeline.Source) (*timeline.Shared, error) {
 	c, done := l.acquireSpace(fs)
-	if err := acquireSem(ctx, c.backgroundLoadSem); err != nil {
+	if err := slots.Acquire(ctx, c.backgroundLoadSem); err != nil {
 		done()
 		return nil, err
 	}

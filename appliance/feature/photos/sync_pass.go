@@ -12,6 +12,7 @@ import (
 	"redhen/appliance/feature/photos/timeline"
 	"redhen/appliance/feature/thumbnail"
 	"redhen/appliance/files/space"
+	"redhen/provision/slots"
 	"redhen/raftnode/fsm/catalog"
 )
 
@@ -98,7 +99,7 @@ func (p *syncPass) recordFailure(err error) {
 // files in the trash. Only one space is scanned at a time, because otherwise all spaces would be
 // read at once at startup.
 func (l *Library) scanSpace(ctx context.Context, c *spaceState, fs *space.FS, r *syncPass) (all *Timeline, retained int, err error) {
-	if err := acquireSem(ctx, l.scanSem); err != nil {
+	if err := slots.Acquire(ctx, l.scanSem); err != nil {
 		return nil, 0, err
 	}
 	defer releaseSem(l.scanSem)

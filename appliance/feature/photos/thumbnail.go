@@ -2,6 +2,7 @@ package photos
 
 import (
 	"redhen/appliance/files/budget"
+	"redhen/provision/slots"
 
 	"cmp"
 	"context"
@@ -317,7 +318,7 @@ func (l *Library) UploadThumbnail(ctx context.Context, fs *space.FS, path string
 	if _, err := l.obtainThumbnail(ctx, j, thumbsync.OpGenerateUrgently); !errors.Is(err, ErrNoThumbnail) {
 		return err
 	}
-	if err := acquireSem(ctx, l.decodeSem); err != nil {
+	if err := slots.Acquire(ctx, l.decodeSem); err != nil {
 		return err
 	}
 	uploaded, err = reencodeAsThumbnail(uploaded)

@@ -10,6 +10,7 @@ import (
 	"redhen/appliance/feature/photos/thumbsync"
 	"redhen/appliance/feature/photos/timeline"
 	"redhen/appliance/files/space"
+	"redhen/provision/slots"
 )
 
 // Aliases for the types of package timeline that the web pages need. They are documented there.
@@ -48,7 +49,7 @@ func (l *Library) LoadTimeline(ctx context.Context, fs *space.FS) (*Timeline, er
 // from which it was built. If forDisplay is true, a user is waiting, and it also loads the missing
 // photo metadata that is quickly available.
 func (l *Library) refreshTimeline(ctx context.Context, c *spaceState, fs *space.FS, forDisplay bool) (*Timeline, *timeline.Tree, error) {
-	if err := acquireSem(ctx, c.timelineSem); err != nil {
+	if err := slots.Acquire(ctx, c.timelineSem); err != nil {
 		return nil, nil, err
 	}
 	defer releaseSem(c.timelineSem)

@@ -10,6 +10,7 @@ import (
 	"redhen/appliance/media/photometa"
 	"redhen/appliance/media/redact"
 	"redhen/provision/lru"
+	"redhen/provision/slots"
 	"redhen/raftnode/fsm/catalog"
 )
 
@@ -129,12 +130,10 @@ func (c *redactionCache) getOrCompute(ctx context.Context, file *space.File) (*r
 	if v, ok := c.byVersion.Get(name); ok {
 		return v, nil
 	}
-	select {
-	case c.parseSem <- struct{}{}:
-		defer func() { <-c.parseSem }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := slots.Acquire(ctx, c.parseSem); err != nil {
+		return nil, err
 	}
+	defer func() { <-c.parseSem }()
 	v, err := redact.Analyze(file, file.Info().Size)
 	if err != nil {
 		return nil, err

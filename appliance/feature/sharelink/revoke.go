@@ -14,6 +14,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
+	"redhen/provision/sleep"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -109,10 +110,7 @@ func (q *revocationQueue) contains(hash KeyHash) bool {
 
 func (q *revocationQueue) add(drop circlestate.DropShareLink) error {
 	err := q.update(drop, drop)
-	select {
-	case q.addedSignal <- struct{}{}:
-	default:
-	}
+	sleep.Wake(q.addedSignal)
 	return err
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"redhen/appliance/media/filetype"
+	"redhen/provision/slots"
 )
 
 // GenerateFromBytes is like [Generator.Generate] for a file that is not stored anywhere, such as a
@@ -14,7 +15,7 @@ func (g *Generator) GenerateFromBytes(ctx context.Context, name string, data []b
 	if !isSupported(filetype.Detect(name, data[:min(len(data), filetype.SniffLen)]), int64(len(data))) {
 		return nil, ErrNoThumbnail
 	}
-	if err := acquireSlot(ctx, g.decodeLock); err != nil {
+	if err := slots.Acquire(ctx, g.decodeLock); err != nil {
 		return nil, err
 	}
 	defer releaseSlot(g.decodeLock)

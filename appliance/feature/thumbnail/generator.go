@@ -20,6 +20,7 @@ import (
 	"redhen/appliance/media/filetype"
 	"redhen/appliance/media/resample"
 	"redhen/provision/safeimage"
+	"redhen/provision/slots"
 )
 
 // ErrNoThumbnail indicates that no thumbnail can be generated for this version of a file, because
@@ -117,7 +118,7 @@ func (g *Generator) generateAndCache(ctx context.Context, file *space.File, k ca
 	if _, err := g.retries.check(k.retryKey(), time.Now()); err != nil {
 		return nil, err
 	}
-	if err := acquireSlot(ctx, g.openFileSlots); err != nil {
+	if err := slots.Acquire(ctx, g.openFileSlots); err != nil {
 		return nil, err
 	}
 	defer releaseSlot(g.openFileSlots)
@@ -127,7 +128,7 @@ func (g *Generator) generateAndCache(ctx context.Context, file *space.File, k ca
 		g.cache.put(k, nil)
 		return nil, nil
 	}
-	if err := acquireSlot(ctx, g.decodeLock); err != nil {
+	if err := slots.Acquire(ctx, g.decodeLock); err != nil {
 		return nil, err
 	}
 	defer releaseSlot(g.decodeLock)
@@ -149,15 +150,6 @@ func (g *Generator) decodeAndCache(ctx context.Context, file *space.File, k cach
 	}
 	g.cache.put(k, jpeg)
 	return jpeg, nil
-}
-
-func acquireSlot(ctx context.Context, slots chan<- struct{}) error {
-	select {
-	case slots <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 func releaseSlot(slots <-chan struct{}) { <-slots }

@@ -17,6 +17,7 @@ import (
 
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
+	"redhen/provision/slots"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -173,12 +174,10 @@ func (sp Space) plan(ctx context.Context, r Request, withSteps bool) (Preview, [
 	case !r.PreviewedAt.IsZero():
 		q.SkipChangedAfter = r.PreviewedAt.UnixMilli()
 	}
-	select {
-	case sp.service.planSlot <- struct{}{}:
-		defer func() { <-sp.service.planSlot }()
-	case <-ctx.Done():
-		return Preview{}, nil, ctx.Err()
+	if err := slots.Acquire(ctx, sp.service.planSlot); err != nil {
+		return Preview{}, nil, err
 	}
+	defer func() { <-sp.service.planSlot }()
 	plan, err := sp.store.PlanRewind(ctx, q, withSteps)
 	if r.Path = "/" + q.Path; r.PreviewedAt.IsZero() {
 		r.PreviewedAt = time.UnixMilli(plan.PlannedAt)

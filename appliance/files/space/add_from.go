@@ -3,6 +3,7 @@ package space
 import (
 	"context"
 
+	"redhen/provision/slots"
 	"redhen/raftnode/storage/manifest"
 )
 
@@ -55,12 +56,10 @@ func (f *FS) importContent(ctx context.Context, from *FS, c manifest.Content) (m
 	if h, ok := from.cfg.Store.(LocalContentChecker); ok && h.HasContentLocally(ctx, c) {
 		return c, nil
 	}
-	select {
-	case f.fetchSlots <- struct{}{}:
-		defer func() { <-f.fetchSlots }()
-	case <-ctx.Done():
-		return manifest.Content{}, ctx.Err()
+	if err := slots.Acquire(ctx, f.fetchSlots); err != nil {
+		return manifest.Content{}, err
 	}
+	defer func() { <-f.fetchSlots }()
 	file := from.OpenStaged(ctx, c)
 	defer file.Close()
 	body := &errorRecordingReader{r: file}

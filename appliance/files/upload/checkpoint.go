@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync"
 
+	"redhen/provision/sleep"
 	"redhen/provision/wire"
 	"redhen/raftnode/storage/chunk"
 	"redhen/raftnode/storage/manifest"
@@ -110,10 +111,7 @@ func (t *chunkTracker) update(change func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	change()
-	select {
-	case t.changed <- struct{}{}:
-	default:
-	}
+	sleep.Wake(t.changed)
 }
 
 // awaitDurable waits until the store has read size bytes and has stored all their full chunks. It

@@ -89,12 +89,7 @@ func (l *appNameLog) record(id ident.AccountID, appPasswordID, hostPort string) 
 	l.requestWrite()
 }
 
-func (l *appNameLog) requestWrite() {
-	select {
-	case l.wake <- struct{}{}:
-	default:
-	}
-}
+func (l *appNameLog) requestWrite() { sleep.Wake(l.wake) }
 
 // run writes the recorded names to the vault until ctx is done.
 func (l *appNameLog) run(ctx context.Context) error {

@@ -99,11 +99,7 @@ func (m *Manager) maintainCAAAndKeys(ctx context.Context) {
 			}
 			m.updateOutdatedCAA(ctx)
 		}
-		select {
-		case <-ctx.Done():
-		case <-changed:
-		case <-time.After(m.cfg.RenewCheckInterval):
-		}
+		sleep.UntilWoken(ctx, changed, m.cfg.RenewCheckInterval)
 	}
 }
 

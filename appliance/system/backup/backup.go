@@ -20,6 +20,7 @@ import (
 	"redhen/appliance/system/backup/format"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
+	"redhen/provision/sleep"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/storage/chunk"
@@ -144,9 +145,4 @@ func (s *Service) locked(fn func()) {
 	fn()
 }
 
-func (s *Service) wakeUp() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
-}
+func (s *Service) wakeUp() { sleep.Wake(s.wake) }

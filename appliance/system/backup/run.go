@@ -15,6 +15,7 @@ import (
 	"redhen/appliance/system/backup/format"
 	"redhen/appliance/system/backup/store"
 	"redhen/provision/sleep"
+	"redhen/provision/slots"
 	"redhen/raftnode"
 )
 
@@ -82,10 +83,8 @@ func (s *Service) checkOnline(ctx context.Context, t Target) error {
 // withTurn calls fn once nothing else changes the target at this box.
 func (s *Service) withTurn(ctx context.Context, id string, fn func(context.Context) error) error {
 	turn := s.job(id).turn
-	select {
-	case turn <- struct{}{}:
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := slots.Acquire(ctx, turn); err != nil {
+		return err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	s.job(id, func(j *job) { j.cancel, j.isRequested = cancel, false })

@@ -30,6 +30,8 @@ import (
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/unlock"
 	"redhen/provision/roster"
+	"redhen/provision/sleep"
+	"redhen/provision/slots"
 	"redhen/provision/statedir"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
@@ -184,19 +186,12 @@ func (m *Manager) moveAndWipe(ctx context.Context) {
 	m.wakeUp()
 }
 
-func (m *Manager) wakeUp() {
-	select {
-	case m.wake <- struct{}{}:
-	default:
-	}
-}
+func (m *Manager) wakeUp() { sleep.Wake(m.wake) }
 
 // runCommand calls fn between two rounds of Run, and triggers the next round.
 func (m *Manager) runCommand(ctx context.Context, fn func() error) error {
-	select {
-	case m.busy <- struct{}{}:
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := slots.Acquire(ctx, m.busy); err != nil {
+		return err
 	}
 	defer func() { <-m.busy; m.wakeUp() }()
 	return fn()

@@ -206,10 +206,7 @@ func (u *Updater) acquireUpdateLease(ctx context.Context) error {
 // RequestRestart makes [Updater.Run] return [ErrRestartRequired].
 func (u *Updater) RequestRestart() {
 	u.isRestartPending.Store(true)
-	select {
-	case u.restartRequested <- struct{}{}:
-	default: // a restart is already pending
-	}
+	sleep.Wake(u.restartRequested)
 }
 
 // writeAndActivate writes a release to disk and then activates it. It acquires the update lease

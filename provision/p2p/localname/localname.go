@@ -18,6 +18,8 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 	"golang.org/x/net/ipv4"
 	"golang.org/x/net/ipv6"
+
+	"redhen/provision/sleep"
 )
 
 // AnyBoxLabel is the mDNS label that every box answers to, whatever its name.
@@ -56,10 +58,7 @@ func (r *Responder) SetNames(names ...string) {
 	r.mu.Lock()
 	r.labels = slices.Compact(labels)
 	r.mu.Unlock()
-	select {
-	case r.changed <- struct{}{}:
-	default:
-	}
+	sleep.Wake(r.changed)
 }
 
 // Labels returns the labels that the responder answers for, without the ".local" suffix.

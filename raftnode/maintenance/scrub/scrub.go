@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"redhen/provision/atomicfile"
+	"redhen/provision/sleep"
 	"redhen/provision/wire"
 	"redhen/raftnode/storage/chunk"
 )
@@ -232,12 +233,7 @@ func (s *Scrubber) ScrubNow(ctx context.Context, onProgress func(Status)) (PassS
 }
 
 // requestPass requests a new pass, unless a request is already pending.
-func (s *Scrubber) requestPass() {
-	select {
-	case s.passRequested <- struct{}{}:
-	default:
-	}
-}
+func (s *Scrubber) requestPass() { sleep.Wake(s.passRequested) }
 
 // runPass runs a scrub pass over all data. It resumes an interrupted pass, unless restart is true.
 // It reports whether it stopped early because a new pass was requested.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/slots"
 	"redhen/raftnode/network/transport"
 	"redhen/raftnode/storage/chunk"
 )
@@ -91,12 +92,12 @@ type fetchWorker struct {
 	consecutiveFailures int          // streams to the box that have failed since its last response
 }
 
-// run fetches chunks until the task ends. The semaphore slots limits how many workers download at
+// run fetches chunks until the task ends. The semaphore sem limits how many workers download at
 // once, and the worker holds a slot only while it has chunks to request.
-func (w *fetchWorker) run(ctx context.Context, slots chan struct{}) error {
+func (w *fetchWorker) run(ctx context.Context, sem chan struct{}) error {
 	defer w.releaseClaims()
 	for w.waitForClaim(ctx) {
-		if err := acquireSlot(ctx, slots); err != nil {
+		if err := slots.Acquire(ctx, sem); err != nil {
 			return err
 		}
 		err := w.syncer.retryWithBackoff(ctx, func() (bool, error) {
@@ -107,7 +108,7 @@ func (w *fetchWorker) run(ctx context.Context, slots chan struct{}) error {
 			}
 			return n > 0, w.recordStreamOutcome(n, err)
 		})
-		<-slots
+		<-sem
 		if err != nil {
 			return fmt.Errorf("%s: %w", w.sourceBox.Short(), err)
 		}

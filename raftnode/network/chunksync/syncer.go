@@ -18,6 +18,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/sleep"
+	"redhen/provision/slots"
 	"redhen/raftnode/network/transport"
 	"redhen/raftnode/storage/chunk"
 )
@@ -247,25 +248,16 @@ func (l *streamLimiter) acquire(ctx context.Context, to peerService) (release fu
 	l.mu.Unlock()
 	releaseNonKeeper := func() {}
 	if !transport.IsKeeperTraffic(ctx) {
-		if err := acquireSlot(ctx, c.nonKeeper); err != nil {
+		if err := slots.Acquire(ctx, c.nonKeeper); err != nil {
 			return nil, err
 		}
 		releaseNonKeeper = func() { <-c.nonKeeper }
 	}
-	if err := acquireSlot(ctx, c.total); err != nil {
+	if err := slots.Acquire(ctx, c.total); err != nil {
 		releaseNonKeeper()
 		return nil, err
 	}
 	return func() { <-c.total; releaseNonKeeper() }, nil
-}
-
-func acquireSlot(ctx context.Context, sem chan struct{}) error {
-	select {
-	case sem <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // permanentError wraps an error that a retry would only repeat.

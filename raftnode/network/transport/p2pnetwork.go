@@ -15,6 +15,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2papi"
+	"redhen/provision/sleep"
 	"redhen/provision/wire"
 	"redhen/raftnode/network/transport/stripe"
 )
@@ -228,24 +229,13 @@ func (p *P2PNetwork) runFrameSender(ctx context.Context, l *frameQueue) {
 		s, err := p.cfg.Host.Open(openCtx, l.to, protocolForService(frameService))
 		cancel()
 		if err != nil {
-			sleepOrWake(ctx, unreachableRetryDelay, changed)
+			sleep.UntilWoken(ctx, changed, unreachableRetryDelay)
 			continue
 		}
 		err = l.writeFrames(ctx, s)
 		s.Reset()
 		p.cfg.Logger.Debug("frame stream ended", "box", l.to.Short(), "err", err)
-		sleepOrWake(ctx, streamReopenDelay, nil)
-	}
-}
-
-// sleepOrWake waits until d has elapsed, changed is closed or ctx is canceled.
-func sleepOrWake(ctx context.Context, d time.Duration, changed <-chan struct{}) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-changed:
-	case <-ctx.Done():
+		sleep.UntilWoken(ctx, nil, streamReopenDelay)
 	}
 }
 
@@ -317,10 +307,7 @@ func (q *frameQueue) enqueue(frame []byte) {
 		q.removeOldest()
 	}
 	q.mu.Unlock()
-	select {
-	case q.framesAddedCh <- struct{}{}:
-	default:
-	}
+	sleep.Wake(q.framesAddedCh)
 }
 
 // removeOldest removes and returns the oldest frame. The caller must hold q.mu.

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"redhen/provision/sleep"
 	"redhen/raftnode/network/transport/stripe"
 )
 
@@ -157,12 +158,7 @@ func (p *pacer) recordSent(n int) {
 	p.requestProbe()
 }
 
-func (p *pacer) requestProbe() {
-	select {
-	case p.probeNeeded <- struct{}{}:
-	default:
-	}
-}
+func (p *pacer) requestProbe() { sleep.Wake(p.probeNeeded) }
 
 // queueDelay returns the queueing delay of the latest bulk data, and how long the link has been
 // saturated.

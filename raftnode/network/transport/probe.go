@@ -11,6 +11,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2papi"
+	"redhen/provision/sleep"
 )
 
 const (
@@ -77,13 +78,13 @@ func (p *P2PNetwork) runProbeLoop(ctx context.Context, to ident.BoxID, c *pacer)
 		case <-c.probeNeeded:
 		}
 		if s, err := p.openProbeStream(ctx, to); err == nil {
-			sleepOrWake(ctx, p.uplink.pauseUntilDrained(time.Now(), 0), nil)
+			sleep.UntilWoken(ctx, nil, p.uplink.pauseUntilDrained(time.Now(), 0))
 			p.sendProbes(ctx, s, c)
 			c.resetMeasurements(probingIdle)
-			sleepOrWake(ctx, streamReopenDelay, nil)
+			sleep.UntilWoken(ctx, nil, streamReopenDelay)
 		} else {
 			c.resetMeasurements(probingUnavailable)
-			sleepOrWake(ctx, unreachableRetryDelay, p.cfg.Host.Changed())
+			sleep.UntilWoken(ctx, p.cfg.Host.Changed(), unreachableRetryDelay)
 			c.resetMeasurements(probingIdle)
 		}
 	}
@@ -127,10 +128,10 @@ func (p *P2PNetwork) sendProbes(ctx context.Context, s p2papi.Stream, c *pacer) 
 		}
 		c.markProbingActive()
 		if drain > 0 {
-			sleepOrWake(ctx, p.uplink.pauseUntilDrained(now, drain), ended)
+			sleep.UntilWoken(ctx, ended, p.uplink.pauseUntilDrained(now, drain))
 			continue
 		}
-		sleepOrWake(ctx, next, ended)
+		sleep.UntilWoken(ctx, ended, next)
 		select {
 		case <-ended:
 			return

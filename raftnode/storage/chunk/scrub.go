@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"redhen/provision/sleep"
 	"redhen/raftnode/storage/vfs"
 )
 
@@ -30,10 +31,7 @@ func (s *corruptChunkSet) add(h Hash) {
 	s.mu.Lock()
 	s.hashes[h] = true
 	s.mu.Unlock()
-	select {
-	case s.notify <- struct{}{}:
-	default:
-	}
+	sleep.Wake(s.notify)
 }
 
 // CorruptionDetected returns a channel that is signaled when [Store.TakeCorrupt] has chunks to

@@ -83,6 +83,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"redhen/provision/ident"
+	"redhen/provision/sleep"
 	"redhen/raftnode/storage/vfs"
 )
 
@@ -241,10 +242,7 @@ func (l *Log) Submit(w Write) {
 		w.reportResult(err)
 		return
 	}
-	select {
-	case l.queueSignal <- struct{}{}:
-	default:
-	}
+	sleep.Wake(l.queueSignal)
 }
 
 func (w Write) reportResult(err error) {

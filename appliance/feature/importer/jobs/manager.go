@@ -19,6 +19,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
+	"redhen/provision/sleep"
 )
 
 // RemovableDisk is a removable disk that is open for reading.
@@ -206,10 +207,7 @@ func (m *Manager) updateJob(account ident.AccountID, fn func(*scheduledJob) bool
 		return false
 	}
 	m.saveState()
-	select {
-	case m.wake <- struct{}{}:
-	default:
-	}
+	sleep.Wake(m.wake)
 	return true
 }
 

@@ -11,6 +11,7 @@ import (
 	"redhen/appliance/feature/service"
 	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
+	"redhen/provision/sleep"
 	"redhen/provision/statedir"
 )
 
@@ -107,7 +108,7 @@ func (h *Host) store(answer consent) error {
 		return fmt.Errorf("store the consent to host services: %w", err)
 	}
 	h.consents = list
-	signal(h.wake)
+	sleep.Wake(h.wake)
 	return nil
 }
 

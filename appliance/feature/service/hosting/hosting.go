@@ -25,6 +25,7 @@ import (
 	"redhen/board/container"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
+	"redhen/provision/sleep"
 	"redhen/provision/slots"
 )
 
@@ -127,13 +128,6 @@ func (h *Host) Run(ctx context.Context) error {
 	}
 }
 
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 // reconcile starts, updates and stops workers, and deletes the disks that no consent covers.
 func (h *Host) reconcile(ctx context.Context, workers *sync.WaitGroup) {
 	targets, _, err := h.targets()
@@ -176,7 +170,7 @@ func (h *Host) startWorker(ctx context.Context, workers *sync.WaitGroup, t targe
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		delete(h.workers, id)
-		signal(h.wake) // the service may have been started again meanwhile
+		sleep.Wake(h.wake) // the service may have been started again meanwhile
 	})
 }
 

@@ -77,9 +77,9 @@ func newWorker(shutdown context.Context, cfg *Config, t target, output *logBuffe
 
 func (w *worker) setTarget(t target) {
 	if old := w.target.Swap(&t); !old.isSameAs(t) {
-		signal(w.prepareAgain)
+		sleep.Wake(w.prepareAgain)
 	}
-	signal(w.circleChanged)
+	sleep.Wake(w.circleChanged)
 }
 
 // run hosts the service until the worker is stopped.
@@ -109,11 +109,7 @@ func (w *worker) run() {
 
 // wait returns after d, or earlier if ctx is done or wake receives.
 func wait(ctx context.Context, d time.Duration, wake <-chan struct{}) {
-	select {
-	case <-ctx.Done():
-	case <-wake:
-	case <-time.After(d):
-	}
+	sleep.UntilWoken(ctx, wake, d)
 }
 
 // standBy keeps the working copy up to date whenever the program does not run here.

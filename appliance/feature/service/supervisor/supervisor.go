@@ -227,12 +227,7 @@ func (s *Supervisor) keepRenewing(ctx context.Context, g Grant, expiry *atomic.I
 	return errLeaseLost
 }
 
-func (s *Supervisor) renewSoon() {
-	select {
-	case s.renewNow <- struct{}{}:
-	default:
-	}
-}
+func (s *Supervisor) renewSoon() { sleep.Wake(s.renewNow) }
 
 // awaitExpiry sleeps in short steps, because Go's timers stand still while the machine is
 // suspended.

@@ -10,6 +10,7 @@ import (
 
 	"redhen/appliance/feature/site"
 	"redhen/appliance/files/space"
+	"redhen/provision/sleep"
 	"redhen/raftnode/fsm/catalog"
 )
 
@@ -120,12 +121,7 @@ func (p *Preparer) BeginDraft(ctx context.Context, d Publisher) error {
 	return d.BeginDraft(ctx)
 }
 
-func (c *preparedCopy) requestInstall() {
-	select {
-	case c.install <- struct{}{}:
-	default: // a concurrent save has already asked for it
-	}
-}
+func (c *preparedCopy) requestInstall() { sleep.Wake(c.install) }
 
 // findCopy returns the copy from which a site's draft can be created, or nil.
 func (p *Preparer) findCopy(ctx context.Context, d Publisher) *preparedCopy {

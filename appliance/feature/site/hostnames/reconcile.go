@@ -40,11 +40,7 @@ func (m *Manager) Run(ctx context.Context) error {
 				interval = min(interval, certOrderDelay)
 			}
 		}
-		select {
-		case <-ctx.Done():
-		case <-changed:
-		case <-time.After(interval):
-		}
+		sleep.UntilWoken(ctx, changed, interval)
 		if sleep.For(ctx, debounceDelay) != nil {
 			return nil
 		}

@@ -19,6 +19,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/upload"
 	"redhen/provision/ident"
+	"redhen/provision/slots"
 	"redhen/raftnode/storage/manifest"
 )
 
@@ -94,10 +95,8 @@ func (u *Upload) acquireLock(ctx context.Context, interrupt func()) (release fun
 		u.interruptCurrent()
 	}
 	u.mu.Unlock()
-	select {
-	case u.writeLock <- struct{}{}:
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := slots.Acquire(ctx, u.writeLock); err != nil {
+		return nil, err
 	}
 	setInterrupt := func(fn func()) {
 		u.mu.Lock()

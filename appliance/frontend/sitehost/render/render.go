@@ -13,6 +13,7 @@ import (
 	"redhen/appliance/feature/site/templates"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/sitehost/markdown"
+	"redhen/provision/slots"
 )
 
 // SiteFiles provides read access to the space of a site. [site.Sites] implements it.
@@ -94,13 +95,6 @@ func (p *Renderer) buildResponse(r *http.Request, v site.Visit) (response, error
 // semaphore limits how many goroutines do something at the same time.
 type semaphore chan struct{}
 
-func (s semaphore) acquire(ctx context.Context) error {
-	select {
-	case s <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
+func (s semaphore) acquire(ctx context.Context) error { return slots.Acquire(ctx, s) }
 
 func (s semaphore) release() { <-s }

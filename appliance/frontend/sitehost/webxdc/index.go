@@ -11,6 +11,7 @@ import (
 
 	"redhen/appliance/feature/site"
 	"redhen/appliance/files/space"
+	"redhen/provision/slots"
 	"redhen/raftnode/fsm/catalog"
 )
 
@@ -80,12 +81,10 @@ func newUpdateIndex(now func() time.Time) *updateIndex {
 // stale. Updates that were set aside because their content was unreadable are included again once
 // their retry delay has passed.
 func (u *updateIndex) snapshot(ctx context.Context, files *space.FS) (indexSnapshot, error) {
-	select {
-	case u.scanLock <- struct{}{}:
-		defer func() { <-u.scanLock }()
-	case <-ctx.Done():
-		return indexSnapshot{}, ctx.Err()
+	if err := slots.Acquire(ctx, u.scanLock); err != nil {
+		return indexSnapshot{}, err
 	}
+	defer func() { <-u.scanLock }()
 	if u.isStale() {
 		changed, scanStart := files.Changed(), u.now()
 		if err := u.rescan(ctx, files); err != nil {

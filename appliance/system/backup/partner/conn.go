@@ -23,6 +23,7 @@ import (
 	"redhen/appliance/system/backup/format"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2papi"
+	"redhen/provision/sleep"
 	"redhen/provision/wire"
 )
 
@@ -152,11 +153,7 @@ func (c *Conn) withStream(ctx context.Context, fn func(*stream) error) error {
 		case time.Since(began) >= connectTimeout:
 			return c.unreachable(err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-changed:
-		case <-time.After(time.Second):
-		}
+		sleep.UntilWoken(ctx, changed, time.Second)
 	}
 }
 

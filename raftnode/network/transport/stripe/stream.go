@@ -216,10 +216,7 @@ func (s *Stream) attach(number byte, sub *quic.Stream) bool {
 	s.incoming[number] = sub
 	sub.SetReadDeadline(s.readDeadline)
 	context.AfterFunc(s.ctx, func() { cancelSubstream(sub) })
-	select {
-	case s.attached <- struct{}{}:
-	default:
-	}
+	sleep.Wake(s.attached)
 	return true
 }
 

@@ -360,10 +360,7 @@ func (e *memEndpoint) scheduleFrame(src *memEndpoint, l *memLink, frame []byte) 
 		go e.deliverFrames() // exits when no frames are in flight
 		return
 	}
-	select {
-	case e.wake <- struct{}{}:
-	default:
-	}
+	sleep.Wake(e.wake)
 }
 
 // deliverFrames passes each frame to the box at its arrival time, until no frames are in flight.
