@@ -1,6 +1,7 @@
 package account
 
 import (
+	"cmp"
 	"strings"
 
 	"redhen/provision/ident"
@@ -26,12 +27,7 @@ func DisplayNames(accounts []circlestate.Account) map[ident.AccountID]string {
 }
 
 // FullName returns the user's full name, or the login name if no full name is set.
-func FullName(a circlestate.Account) string {
-	if a.FullName != "" {
-		return a.FullName
-	}
-	return a.LoginName
-}
+func FullName(a circlestate.Account) string { return cmp.Or(a.FullName, a.LoginName) }
 
 // similarNameKey returns a key that is equal for users whose names are easily confused.
 func similarNameKey(a circlestate.Account) string {

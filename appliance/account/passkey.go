@@ -49,14 +49,9 @@ type webauthnUser struct{ circlestate.Account }
 
 var _ webauthn.User = webauthnUser{}
 
-func (u webauthnUser) WebAuthnID() []byte   { return []byte(u.ID) }
-func (u webauthnUser) WebAuthnName() string { return u.LoginName }
-func (u webauthnUser) WebAuthnDisplayName() string {
-	if u.FullName != "" {
-		return u.FullName
-	}
-	return u.LoginName
-}
+func (u webauthnUser) WebAuthnID() []byte          { return []byte(u.ID) }
+func (u webauthnUser) WebAuthnName() string        { return u.LoginName }
+func (u webauthnUser) WebAuthnDisplayName() string { return FullName(u.Account) }
 
 func (u webauthnUser) WebAuthnCredentials() (list []webauthn.Credential) {
 	for _, k := range u.Passkeys {

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/frontend/api"
+	"redhen/images/disk/flash"
 )
 
 func (a *app) updateCommand() *cobra.Command {
@@ -44,7 +45,7 @@ func (a *app) updateCommand() *cobra.Command {
 				hours := int(postpone / time.Hour)
 				o.PostponeHours = &hours
 			}
-			if len(args) == 1 && !isHTTPURL(args[0]) {
+			if len(args) == 1 && !flash.IsHTTPURL(args[0]) {
 				return a.uploadUpdateFile(cmd.Context(), args[0])
 			}
 			if len(args) == 1 {
@@ -66,10 +67,6 @@ func (a *app) updateCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&unattended, "unattended", false, "install newer releases without asking; --unattended=false stops that")
 	cmd.MarkFlagsMutuallyExclusive("pin", "unpin")
 	return cmd
-}
-
-func isHTTPURL(s string) bool {
-	return strings.HasPrefix(s, "https://") || strings.HasPrefix(s, "http://")
 }
 
 // requestUpdate sends the update request to the box. If the request is empty, it only fetches the

@@ -1,6 +1,7 @@
 package pair
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/rand"
@@ -272,7 +273,7 @@ func (j *Joiner) sendApplication(ctx context.Context, s p2papi.Stream) (c challe
 		app.KeeperID, app.KeeperKey = c.InviterKeeperID, c.InviterKeeperKey
 	}
 	change := roster.NewAdmitChange(app.admitBody(c, j.Ticket.InviterID, j.Host.Self()), j.Key)
-	if err := firstError(app.validate(), roster.Validate(change)); err != nil {
+	if err := cmp.Or(app.validate(), roster.Validate(change)); err != nil {
 		return c, g, refusalFromRosterError(err)
 	}
 	a := applicationMessage{EncodedApplication: wire.MustMarshal(app), EncodedAdmission: roster.Encode(change)}
@@ -282,15 +283,6 @@ func (j *Joiner) sendApplication(ctx context.Context, s p2papi.Stream) (c challe
 	tr.Role, tr.Body = "joiner", append(c.encodeWithoutProof(), a.encodeWithoutProof()...)
 	a.SecretProof = tr.mac(key)
 	return c, g, wire.Write(s, a)
-}
-
-func firstError(errs ...error) error {
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // exchangeHello sends the helloMessage that starts the handshake, and verifies from the reply c

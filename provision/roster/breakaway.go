@@ -1,6 +1,7 @@
 package roster
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"crypto/sha256"
 	"encoding/hex"
@@ -61,7 +62,7 @@ func (s *State) HasFormerCircle(id ident.CircleID) bool {
 }
 
 func (b BreakawayBody) validate() error {
-	err := firstError(validateCircleID(b.FormerCircle), validateBoxID(b.InitiatingBox), ValidateName(b.NewCircleName), validateTime(b.Time))
+	err := cmp.Or(validateCircleID(b.FormerCircle), validateBoxID(b.InitiatingBox), ValidateName(b.NewCircleName), validateTime(b.Time))
 	if err == nil && len(b.OtherBoxes) > 0 {
 		err = validateBoxList(b.OtherBoxes, MaxSplitBoxes)
 	}

@@ -1,6 +1,7 @@
 package roster
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"fmt"
 	"slices"
@@ -71,7 +72,7 @@ type keeperChange struct {
 var _ changeBody = keeperChange{}
 
 func (c keeperChange) validate() error {
-	err := firstError(validateCircleID(c.CircleID), validateBoxID(c.Box), validateKeeper(c.Box, c.NewKeeperID, c.NewKeeperKey), validateTime(c.Time))
+	err := cmp.Or(validateCircleID(c.CircleID), validateBoxID(c.Box), validateKeeper(c.Box, c.NewKeeperID, c.NewKeeperKey), validateTime(c.Time))
 	switch {
 	case err != nil || c.PasswordResetHelper == "":
 		return err
@@ -120,7 +121,7 @@ func (c keeperChange) rekeySigners(s *State) (signaturePolicy, error) {
 			r.eligibleKeys = append(r.eligibleKeys, box.ID.PublicKey())
 		}
 	}
-	return r, firstError(s.checkKeeperKey(c.Box, "", c.NewKeeperKey), r.checkSatisfiable()) // the new key must not belong to any keeper yet
+	return r, cmp.Or(s.checkKeeperKey(c.Box, "", c.NewKeeperKey), r.checkSatisfiable()) // the new key must not belong to any keeper yet
 }
 
 // apply sets the new keeper and key on the affected boxes, as change number n. Except in a

@@ -1,6 +1,7 @@
 package roster
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"strconv"
 	"strings"
@@ -47,7 +48,7 @@ func (s *State) PreviewMergeAdmit(b MergeAdmitBody) (*State, error) {
 }
 
 func (b MergeAdmitBody) validate() error {
-	return firstError(AdmitBody(b).validate(), ValidateName(b.HouseName))
+	return cmp.Or(AdmitBody(b).validate(), ValidateName(b.HouseName))
 }
 
 func (b MergeAdmitBody) requiredSigners(s *State) (signaturePolicy, error) {

@@ -2,6 +2,7 @@ package roster
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/ed25519"
 	"fmt"
 	"slices"
@@ -116,7 +117,7 @@ func (b AdmitBody) requiredSigners(s *State) (signaturePolicy, error) {
 	if s.numMembers() >= MaxActiveBoxes {
 		return signaturePolicy{}, fmt.Errorf("%w: %d boxes", ErrCircleFull, MaxActiveBoxes)
 	}
-	if err := firstError(s.checkBoxNameFree(b.BoxName, b.JoiningBox), s.checkHouseName(b.House, b.HouseName), s.checkKeeperKey(b.JoiningBox, b.KeeperID, b.KeeperKey)); err != nil {
+	if err := cmp.Or(s.checkBoxNameFree(b.BoxName, b.JoiningBox), s.checkHouseName(b.House, b.HouseName), s.checkKeeperKey(b.JoiningBox, b.KeeperID, b.KeeperKey)); err != nil {
 		return signaturePolicy{}, err
 	}
 	if b.IsGift && s.boxes[b.InviterBox].KeeperID != b.KeeperID {
@@ -186,7 +187,7 @@ func (b ClaimGiftBody) requiredSigners(s *State) (signaturePolicy, error) {
 	}
 	r := requireAllBoxes(b.Box)
 	r.eligibleKeys, r.minEligibleSignatures = append(r.eligibleKeys, b.NewKeeperKey), 2
-	return r, firstError(checkRevision(box, b.BoxRevision), s.checkKeeperKey(b.Box, b.NewKeeperID, b.NewKeeperKey))
+	return r, cmp.Or(checkRevision(box, b.BoxRevision), s.checkKeeperKey(b.Box, b.NewKeeperID, b.NewKeeperKey))
 }
 
 func (b ClaimGiftBody) apply(s *State, n uint64) {
@@ -294,7 +295,7 @@ func (b boxRemoval) requiredSigners(s *State) (signaturePolicy, error) {
 	case box.Status != StatusActive && box.Status != 0 && b.newStatus == StatusStolen:
 		// A box that has already left the circle may later turn out to be stolen, so it can still
 		// be declared stolen.
-		err = firstError(checkRevision(box, b.BoxRevision), s.checkReplacement(b.RemovedBox, b.ReplacementBox))
+		err = cmp.Or(checkRevision(box, b.BoxRevision), s.checkReplacement(b.RemovedBox, b.ReplacementBox))
 	default:
 		err = s.checkCanLeave(b.RemovedBox, b.BoxRevision, b.ReplacementBox)
 	}
@@ -339,7 +340,7 @@ func (s *State) checkCanLeave(id ident.BoxID, rev uint64, replacement ident.BoxI
 	case s.numMembers() == 1:
 		return ErrLastBox
 	}
-	return firstError(checkRevision(box, rev), s.checkReplacement(id, replacement))
+	return cmp.Or(checkRevision(box, rev), s.checkReplacement(id, replacement))
 }
 
 func checkRevision(box Box, rev uint64) error {

@@ -1,6 +1,7 @@
 package roster
 
 import (
+	"cmp"
 	"fmt"
 
 	"redhen/provision/ident"
@@ -28,7 +29,7 @@ func NewSplitChange(b SplitBody, keys ...ident.Key) Change { return newChange(Ki
 func (c Change) SplitBody() (SplitBody, error) { return decodeBodyAs[SplitBody](c, KindSplit) }
 
 func (b SplitBody) validate() error {
-	return firstError(validateBoxList(b.LeavingBoxes, MaxSplitBoxes), validateCircleID(b.CircleID), validateTime(b.Time))
+	return cmp.Or(validateBoxList(b.LeavingBoxes, MaxSplitBoxes), validateCircleID(b.CircleID), validateTime(b.Time))
 }
 
 func (b SplitBody) requiredSigners(s *State) (r signaturePolicy, err error) {
@@ -39,7 +40,7 @@ func (b SplitBody) requiredSigners(s *State) (r signaturePolicy, err error) {
 	remaining := s.numMembers()
 	for _, l := range b.LeavingBoxes {
 		box := s.boxes[l.Box]
-		if err := firstError(b.checkEligible(box), checkRevision(box, l.Rev)); err != nil {
+		if err := cmp.Or(b.checkEligible(box), checkRevision(box, l.Rev)); err != nil {
 			return signaturePolicy{}, err
 		}
 		if box.Status == StatusActive {

@@ -63,7 +63,7 @@ func (s *State) Era() uint64 {
 }
 
 func (b TakeoverBody) validate() error {
-	return firstError(validateBoxList(b.LostBoxes, MaxActiveBoxes), validateCircleID(b.CircleID), validateBoxID(b.SurvivingBox), validateTime(b.Time))
+	return cmp.Or(validateBoxList(b.LostBoxes, MaxActiveBoxes), validateCircleID(b.CircleID), validateBoxID(b.SurvivingBox), validateTime(b.Time))
 }
 
 func validateBoxList(boxes []BoxRevision, limit int) error {

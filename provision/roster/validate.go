@@ -2,6 +2,7 @@ package roster
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/ed25519"
 	"fmt"
 	"strings"
@@ -75,14 +76,14 @@ func (c Change) decodeAndValidate() (changeBody, error) {
 }
 
 func (b CreateCircleBody) validate() error {
-	return firstError(
+	return cmp.Or(
 		ValidateName(b.CircleName), ValidateName(b.BoxName), ValidateName(b.HouseName),
 		validateBoxID(b.Box), validateHouseID(b.HouseID), validateKeeper(b.Box, b.KeeperID, b.KeeperKey), validateTime(b.Time),
 	)
 }
 
 func (b AdmitBody) validate() error {
-	err := firstError(
+	err := cmp.Or(
 		validateCircleID(b.Circle), validateBoxID(b.InviterBox), validateBoxID(b.JoiningBox), ValidateName(b.BoxName),
 		validateHouseID(b.House), validateKeeper(b.JoiningBox, b.KeeperID, b.KeeperKey), validateTime(b.Time),
 	)
@@ -99,7 +100,7 @@ func (b RenameBody) validate() error {
 	if (b.Box == "") == (b.House == "") {
 		return fmt.Errorf("%w: a rename must name exactly one box or house", ErrMalformed)
 	}
-	err := firstError(validateCircleID(b.Circle), ValidateName(b.NewName), validateTime(b.Time))
+	err := cmp.Or(validateCircleID(b.Circle), ValidateName(b.NewName), validateTime(b.Time))
 	switch {
 	case err != nil:
 		return err
@@ -111,7 +112,7 @@ func (b RenameBody) validate() error {
 }
 
 func (b ClaimGiftBody) validate() error {
-	return firstError(validateCircleID(b.CircleID), validateBoxID(b.Box), validateKeeper(b.Box, b.NewKeeperID, b.NewKeeperKey), validateTime(b.Time))
+	return cmp.Or(validateCircleID(b.CircleID), validateBoxID(b.Box), validateKeeper(b.Box, b.NewKeeperID, b.NewKeeperKey), validateTime(b.Time))
 }
 
 func (b RetireBody) validate() error {
@@ -123,7 +124,7 @@ func (b boxRemoval) validate() error {
 }
 
 func validateDeparture(c ident.CircleID, box, replacement ident.BoxID, time int64) error {
-	err := firstError(validateCircleID(c), validateBoxID(box), validateTime(time))
+	err := cmp.Or(validateCircleID(c), validateBoxID(box), validateTime(time))
 	if err == nil && replacement != "" {
 		err = validateBoxID(replacement)
 	}
@@ -199,15 +200,6 @@ func validateKeeper(box ident.BoxID, keeper ident.AccountID, key ed25519.PublicK
 func validateTime(ms int64) error {
 	if ms < 0 || ms > maxTimestamp {
 		return fmt.Errorf("%w: time %d", ErrMalformed, ms)
-	}
-	return nil
-}
-
-func firstError(errs ...error) error {
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
 	}
 	return nil
 }

@@ -197,7 +197,7 @@ func (runner *Runner) sendRequest(ctx context.Context, to ident.BoxID, q drillRe
 // probeAndReportOutage waits for the target house to go offline, has every other box run the login, read
 // and write test q, and waits for the house to come back. It then signs and distributes the report.
 func (runner *Runner) probeAndReportOutage(ctx context.Context, p drillPlan, q drillRequest, onProgress func(Progress)) (Report, error) {
-	r := Report{OutageOrder: p.outageOrder, HouseName: p.targetHouse.Name, KeeperName: displayName(p.keeperAccount), StartedAt: runner.cfg.Now().UnixMilli()}
+	r := Report{OutageOrder: p.outageOrder, HouseName: p.targetHouse.Name, KeeperName: account.FullName(p.keeperAccount), StartedAt: runner.cfg.Now().UnixMilli()}
 	end := time.Now().Add(OutageDuration)
 	r.HouseWentOffline = runner.waitUntil(ctx, end.Add(-OutageDuration/2), func() bool { return len(runner.offlineBoxes(ctx, p.targetBoxes)) == len(p.targetBoxes) })
 	if r.HouseWentOffline {
@@ -217,13 +217,6 @@ func (runner *Runner) probeAndReportOutage(ctx context.Context, p drillPlan, q d
 	r.EndedAt = runner.cfg.Now().UnixMilli()
 	r.sign(p.keeperKey)
 	return r, runner.distributeReport(ctx, p, r)
-}
-
-func displayName(a circlestate.Account) string {
-	if a.FullName != "" {
-		return a.FullName
-	}
-	return a.LoginName
 }
 
 // waitUntil waits until cond returns true. It returns false if the deadline passes or ctx is done

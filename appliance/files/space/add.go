@@ -147,7 +147,7 @@ func (f *FS) listNumberedVariants(ctx context.Context, dir, name string) (map[st
 	for from := start; ; {
 		list, err := f.cfg.Store.List(ctx, dir[1:], from, listPageSize)
 		if err != nil {
-			return nil, mapStoreError(err)
+			return nil, MapStoreError(err)
 		}
 		for _, e := range list {
 			name := foldCase(e.Name)

@@ -23,7 +23,7 @@ func (f *FS) Find(ctx context.Context, dir string, q catalog.FileQuery) iter.Seq
 			}
 		}
 		if err != nil {
-			yield(Info{}, mapStoreError(err))
+			yield(Info{}, MapStoreError(err))
 		}
 	}
 }
@@ -33,7 +33,7 @@ func (f *FS) Find(ctx context.Context, dir string, q catalog.FileQuery) iter.Seq
 func (f *FS) Locate(ctx context.Context, prefix []byte) (Info, error) {
 	found, err := f.cfg.Store.Locate(ctx, prefix)
 	if err != nil {
-		return Info{}, mapStoreError(err)
+		return Info{}, MapStoreError(err)
 	}
 	return infoFromSearchResult(found), nil
 }
@@ -45,7 +45,7 @@ func (f *FS) Size(ctx context.Context, p string) (int64, error) {
 		return 0, err
 	}
 	size, err := f.cfg.Store.Size(ctx, p[1:])
-	return size, mapStoreError(err)
+	return size, MapStoreError(err)
 }
 
 func infoFromSearchResult(x catalog.SearchResult) Info {

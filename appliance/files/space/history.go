@@ -18,7 +18,7 @@ func (f *FS) Versions(ctx context.Context, p string) ([]Info, error) {
 	}
 	versions, err := f.cfg.Store.Versions(ctx, p[1:])
 	if err != nil {
-		return nil, mapStoreError(err)
+		return nil, MapStoreError(err)
 	}
 	infos := make([]Info, len(versions))
 	for i, v := range versions {
@@ -84,7 +84,7 @@ func (f *FS) OpenTrashed(ctx context.Context, item TrashItem) (*File, error) {
 func (f *FS) ListTrash(ctx context.Context, cursor string, limit int) (page []TrashItem, next string, err error) {
 	rows, err := f.cfg.Store.ListTrash(ctx, cursor, limit)
 	if err != nil {
-		return nil, "", mapStoreError(err)
+		return nil, "", MapStoreError(err)
 	}
 	for _, r := range rows {
 		p := "/" + strings.TrimPrefix(r.Path, "/")

@@ -48,7 +48,7 @@ type LockOptions struct {
 func (f *FS) Locks(ctx context.Context) ([]Lock, error) {
 	stored, err := f.cfg.Store.Locks(ctx)
 	if err != nil {
-		return nil, mapStoreError(err)
+		return nil, MapStoreError(err)
 	}
 	var locks []Lock
 	now := f.cfg.Now()
@@ -106,7 +106,7 @@ func (f *FS) lockNode(ctx context.Context, l Lock, e catalog.Entry) (WriteResult
 func (f *FS) applyLockOp(ctx context.Context, op catalog.Op) (WriteResult, error) {
 	out, copies, err := f.cfg.Store.Write(ctx, f.cfg.Account, op, 0)
 	if err != nil {
-		return WriteResult{}, mapStoreError(err)
+		return WriteResult{}, MapStoreError(err)
 	}
 	return WriteResult{DurableCopyCount: copies}, outcomeError(op, out)
 }

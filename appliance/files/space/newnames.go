@@ -49,7 +49,7 @@ func (l *NameLocks) lock(ctx context.Context, key nameLockKey) (unlock func(), e
 func (f *FS) reserveName(ctx context.Context, s resolvedPath, written catalog.NodeID) (unlock func(), err error) {
 	folded := cases.Fold().String(strings.ToUpper(s.name))
 	if unlock, err = f.cfg.NameLocks.lock(ctx, nameLockKey{f.Identity().Shard, cmp.Or(s.parent.Node, f.cfg.Root), folded}); err != nil {
-		return nil, mapStoreError(err)
+		return nil, MapStoreError(err)
 	}
 	dir, _ := Split(s.path)
 	// The lookup fails if the directory was moved meanwhile. The write then follows the directory.

@@ -10,9 +10,9 @@ import (
 	"redhen/raftnode/storage/chunk"
 )
 
-// mapStoreError wraps an error from a Store in the corresponding error of this package, which the
+// MapStoreError wraps an error from a Store in the corresponding error of this package, which the
 // frontends recognize.
-func mapStoreError(err error) error {
+func MapStoreError(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -31,10 +31,6 @@ func mapStoreError(err error) error {
 	}
 	return err
 }
-
-// MapStoreError is for other packages that use a Store directly. It wraps an error from the Store in
-// the corresponding error of this package.
-func MapStoreError(err error) error { return mapStoreError(err) }
 
 // outcomeError converts the outcome of a file operation to the error that explains why it was not
 // applied. It returns nil if the operation was applied, even if a concurrent change made the file

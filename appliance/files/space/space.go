@@ -223,7 +223,7 @@ func (f *FS) Stat(ctx context.Context, p string) (Info, error) {
 
 func (f *FS) stat(ctx context.Context, p string) (catalog.Entry, error) {
 	e, err := f.cfg.Store.Stat(ctx, p[1:])
-	return e, mapStoreError(err)
+	return e, MapStoreError(err)
 }
 
 // List returns all entries of a directory, sorted by name without regard to case.
@@ -234,7 +234,7 @@ func (f *FS) List(ctx context.Context, p string) ([]Info, error) {
 	}
 	entries, err := f.readAllEntries(ctx, p)
 	if err != nil {
-		return nil, mapStoreError(err)
+		return nil, MapStoreError(err)
 	}
 	all := slices.Grow([]Info(nil), len(entries))
 	for _, e := range entries {
@@ -250,7 +250,7 @@ const listPageSize = 1000
 func (f *FS) forEachEntry(ctx context.Context, p string, fn func(catalog.Entry) error) error {
 	all, err := f.readAllEntries(ctx, p)
 	if err != nil {
-		return mapStoreError(err)
+		return MapStoreError(err)
 	}
 	for _, e := range all {
 		if err := fn(e); err != nil {
@@ -295,7 +295,7 @@ func (f *FS) readAllEntries(ctx context.Context, p string) (all []catalog.Entry,
 func (f *FS) Search(ctx context.Context, text string, limit int) (list []Info, more bool, err error) {
 	found, more, err := f.cfg.Store.Search(ctx, text, limit)
 	if err != nil {
-		return nil, false, mapStoreError(err)
+		return nil, false, MapStoreError(err)
 	}
 	infos := make([]Info, len(found))
 	for i, x := range found {
@@ -323,19 +323,19 @@ func (f *File) Info() Info { return f.info }
 // Read implements io.Reader. It returns [ErrContentUnavailable] if no reachable box has the bytes.
 func (f *File) Read(b []byte) (int, error) {
 	n, err := f.Reader.Read(b)
-	return n, mapStoreError(err)
+	return n, MapStoreError(err)
 }
 
 // CopyTo is like [manifest.Reader.CopyTo]. It returns the same errors as Read, or the error of w.
 func (f *File) CopyTo(w io.Writer, n int64) (int64, error) {
 	written, err := f.Reader.CopyTo(w, n)
-	return written, mapStoreError(err)
+	return written, MapStoreError(err)
 }
 
 // ReadAt implements io.ReaderAt. It returns the same errors as Read.
 func (f *File) ReadAt(b []byte, off int64) (int, error) {
 	n, err := f.Reader.ReadAt(b, off)
-	return n, mapStoreError(err)
+	return n, MapStoreError(err)
 }
 
 // Open opens the current version of a file. The content is fetched on demand until ctx is done.
@@ -363,7 +363,7 @@ func (f *FS) OpenVersion(ctx context.Context, p string, version catalog.WriteID)
 	}
 	versions, err := f.cfg.Store.Versions(ctx, p[1:])
 	if err != nil {
-		return nil, mapStoreError(err)
+		return nil, MapStoreError(err)
 	}
 	i := slices.IndexFunc(versions, func(v catalog.FileVersion) bool { return v.ID == version })
 	if i < 0 {

@@ -139,7 +139,7 @@ func (f *FS) lookupName(ctx context.Context, dir, name string) (exact, colliding
 	if e != nil && e.Name == name {
 		return e, nil, nil
 	}
-	return nil, e, mapStoreError(err)
+	return nil, e, MapStoreError(err)
 }
 
 // missingParentError returns the reason why a directory does not exist. That is a
@@ -303,7 +303,7 @@ func (f *FS) chooseIfMatchVersion(ctx context.Context, s resolvedPath, tag strin
 	}
 	versions, err := f.cfg.Store.Versions(ctx, s.path[1:])
 	if err != nil {
-		return catalog.WriteID{}, mapStoreError(err)
+		return catalog.WriteID{}, MapStoreError(err)
 	}
 	for _, t := range requested {
 		id, err := parseETag(t)
@@ -323,7 +323,7 @@ func (f *FS) upload(ctx context.Context, r io.Reader, size int64) (manifest.Cont
 	case body.err != nil:
 		return c, fmt.Errorf("%w: %w", ErrUploadTruncated, body.err)
 	case err != nil:
-		return c, mapStoreError(err)
+		return c, MapStoreError(err)
 	case size > 0 && c.Size != size:
 		return c, fmt.Errorf("%w: %d of %d bytes", ErrUploadTruncated, c.Size, size)
 	}
@@ -397,7 +397,7 @@ func (f *FS) write(ctx context.Context, s resolvedPath, op catalog.Op, minCopies
 	}
 	out, copies, err := f.cfg.Store.Write(ctx, f.cfg.Account, op, minCopies)
 	if err != nil {
-		return WriteResult{}, mapStoreError(err)
+		return WriteResult{}, MapStoreError(err)
 	}
 	if err := outcomeError(op, out); err != nil {
 		return WriteResult{}, err

@@ -12,7 +12,6 @@ import (
 	"redhen/appliance/account/cookie"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
-	"redhen/raftnode/fsm/circlestate"
 )
 
 // MaxFormBytes is the maximum body size of a form without files.
@@ -221,13 +220,4 @@ func (request *Request) JoinNoLongerPendingFlash(box ident.BoxID) Flash {
 		return Flash{Text: request.Translate("answer.in", "box", b.Name)}
 	}
 	return Flash{Text: request.Translate("answer.gone"), IsError: true}
-}
-
-// FullName returns the name by which friends know the user of an account.
-func FullName(a circlestate.Account) string { return account.FullName(a) }
-
-// DisplayNames returns the display name of each account. If users have the same name, their display
-// names include their login names; see [account.DisplayNames].
-func DisplayNames(accounts []circlestate.Account) map[ident.AccountID]string {
-	return account.DisplayNames(accounts)
 }

@@ -45,7 +45,7 @@ func (q *request) renderAccount(f *page.Form, failedForm string) error {
 	if err != nil {
 		return err
 	}
-	body := accountBody{Name: page.FullName(acc), Login: acc.LoginName, FailedForm: failedForm, AlertsAvailable: q.hasPage(alertui.Path), PasskeyCount: len(acc.Passkeys), ConnectedClients: connectui.ListConnectedClients(q.Request, acc)}
+	body := accountBody{Name: account.FullName(acc), Login: acc.LoginName, FailedForm: failedForm, AlertsAvailable: q.hasPage(alertui.Path), PasskeyCount: len(acc.Passkeys), ConnectedClients: connectui.ListConnectedClients(q.Request, acc)}
 	body.Keepers, body.HomeLink = q.AllKeepers(), q.findHomeLink()
 	body.PasswordUnlocksBox = q.IsKeeper() && q.encryptionStatus().Enabled
 	body.OffersDailyEmail = q.hasPage("/shared/email")

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"redhen/appliance/account"
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/admin/wifiui"
@@ -119,7 +120,7 @@ func (q *request) logInNewUser(p circle.UserDetails) error {
 // have existed before the user filled in the form.
 func (s *Server) withAccountNames(p circle.UserDetails) circle.UserDetails {
 	if acc, err := s.cfg.CircleRecords.Account(p.LoginName); err == nil {
-		p.LoginName, p.FullName = acc.LoginName, page.FullName(acc)
+		p.LoginName, p.FullName = acc.LoginName, account.FullName(acc)
 	}
 	return p
 }
@@ -170,7 +171,7 @@ func (q *request) greetingFor(code string) (g greetingBody, ok bool) {
 	}
 	g = greetingBody{BoxNames: q.LocalBoxNames(), Name: a.fullName, Login: a.login, LoginURL: q.BaseURL() + "/arrive/" + code, BoxHostName: q.ownHostName()}
 	if acc, err := q.cfg.CircleRecords.Account(a.login); err == nil {
-		g.Name = page.FullName(acc)
+		g.Name = account.FullName(acc)
 	}
 	if at := q.IPBaseURL(q.R); at != "" && at != q.BaseURL() {
 		g.IPLoginURL, g.IPAddress = at+"/arrive/"+code, strings.TrimPrefix(at, "http://")
@@ -223,7 +224,7 @@ func isPrefetch(r *http.Request) bool {
 func (q *request) renderAutoLoginConfirm(code string, a pendingLogin) error {
 	name := a.fullName
 	if acc, err := q.cfg.CircleRecords.Account(a.login); err == nil {
-		name = page.FullName(acc)
+		name = account.FullName(acc)
 	}
 	return q.Render("arrive-ask", page.Page{Title: q.Translate("enter.title"), Body: codeLoginBody{BoxNames: q.LocalBoxNames(), Code: code, Name: name}})
 }

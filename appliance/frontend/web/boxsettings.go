@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"redhen/appliance/account"
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
@@ -77,7 +78,7 @@ func (q *request) renderBoxSettings(f *page.Form) error {
 	}
 	body.VisitorBandwidthText, body.VisitorLimitNotice = q.visitorBandwidthText()
 	r, _ := q.cfg.StatusReporter.Report(q.R.Context()) // on error, the page omits the information that comes from the status report
-	names := page.DisplayNames(accounts)
+	names := account.DisplayNames(accounts)
 	for _, a := range accounts {
 		if a.ID != q.UserSession.Account {
 			refused := slices.Contains(settings.RefusedAccounts, a.ID)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"redhen/appliance/account"
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/admin/mergeui"
@@ -77,7 +78,7 @@ func (q *request) listUsers(report status.Report) (list []userRow, err error) {
 	if err != nil {
 		return nil, err
 	}
-	names := page.DisplayNames(accounts)
+	names := account.DisplayNames(accounts)
 	boxesByKeeper := map[ident.AccountID][]string{}
 	for _, b := range q.cfg.Circle.Roster().ActiveBoxes() {
 		boxesByKeeper[b.KeeperID] = append(boxesByKeeper[b.KeeperID], b.Name)
@@ -162,7 +163,7 @@ func (s *Server) userDisplayNames() map[ident.AccountID]string {
 	if err != nil {
 		return nil // callers can still show their lists without names
 	}
-	return page.DisplayNames(accounts)
+	return account.DisplayNames(accounts)
 }
 
 // canChooseSplitSide reports whether the circle has split in two and the user can choose which of

@@ -68,7 +68,7 @@ func (s *DegradedServer) Handler(reason degraded.Reason) http.Handler {
 	mux.HandleFunc("GET /static/{hash}/{name}", s.renderer.ServeStatic)
 	handle("GET /manifest.webmanifest", (*page.Request).ServeWebAppManifest)
 	handle("POST /language", func(q *page.Request) error {
-		return withForm((*request).handleSetBrowserLanguage)(&request{Request: q})
+		return page.WithForm((*request).handleSetBrowserLanguage)(&request{Request: q})
 	})
 	handle("/wifi", func(q *page.Request) error {
 		wifiPages := &wifiui.Pages{WifiController: s.cfg.WifiController}

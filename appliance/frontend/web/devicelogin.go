@@ -54,7 +54,7 @@ func (q *request) handleCodeLoginPage() error {
 		return nil
 	}
 	return q.Render("enter", page.Page{Title: q.Translate("enter.title"), Body: codeLoginBody{
-		q.LocalBoxNames(), q.R.PathValue("code"), page.FullName(c.Account), q.otherLoggedInUser(c.Account.ID)}})
+		q.LocalBoxNames(), q.R.PathValue("code"), account.FullName(c.Account), q.otherLoggedInUser(c.Account.ID)}})
 }
 
 // handleCodeLogin redeems a login code after the user has confirmed it.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/account"
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
@@ -139,8 +140,8 @@ func (q *request) addInviteMessage(s *ticketView) error {
 		return err
 	}
 	b := q.LocalBoxNames()
-	s.Link = t.LinkWithSender(ticket.Sender{PersonName: page.FullName(acc), Circle: b.Circle, House: b.House})
-	s.InviteMessage = q.Translate("ticket.message", "name", page.FullName(acc), "circle", b.Circle, "image", s.RequiredImageText, "link", s.Link)
+	s.Link = t.LinkWithSender(ticket.Sender{PersonName: account.FullName(acc), Circle: b.Circle, House: b.House})
+	s.InviteMessage = q.Translate("ticket.message", "name", account.FullName(acc), "circle", b.Circle, "image", s.RequiredImageText, "link", s.Link)
 	s.InviteMessage = strings.Join(strings.Fields(s.InviteMessage), " ") // remove the double space that remains if RequiredImageText is empty
 	return nil
 }

@@ -108,7 +108,7 @@ func (q *request) renderAcceptInvitation(f *page.Form, inv circlestate.Invite) e
 	if accounts, err := q.cfg.CircleRecords.Accounts(); err == nil {
 		for _, a := range accounts {
 			if a.ID == inv.InvitedBy {
-				body.InviterName = page.FullName(a)
+				body.InviterName = account.FullName(a)
 			}
 		}
 	}

@@ -2,7 +2,6 @@ package web
 
 import (
 	"redhen/appliance/account"
-	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/admin/mergeui"
 	"redhen/appliance/health/status"
 	"redhen/provision/pair"
@@ -62,7 +61,7 @@ func (q *request) describeJoinRequest(p pair.PendingJoin, accounts []circlestate
 	}
 	if !p.HasExistingAccount {
 		if similar := account.AccountsWithSimilarName(accounts, j.KeeperDisplayName); len(similar) > 0 {
-			j.SimilarAccountName = page.FullName(similar[0])
+			j.SimilarAccountName = account.FullName(similar[0])
 		}
 		return j
 	}
@@ -83,7 +82,7 @@ func (q *request) describeJoinRequest(p pair.PendingJoin, accounts []circlestate
 // is a valid name.
 func applicantKeeperName(p pair.PendingJoin, accounts []circlestate.Account) string {
 	a := p.Application
-	if name := page.DisplayNames(accounts)[a.KeeperID]; p.HasExistingAccount && name != "" {
+	if name := account.DisplayNames(accounts)[a.KeeperID]; p.HasExistingAccount && name != "" {
 		return name
 	}
 	var own circlestate.Account

@@ -89,7 +89,7 @@ func (q *request) renderLoginCodeError(c account.OneTimeCode, err error) error {
 	case c.Purpose == account.PurposePasswordReset && f.status == http.StatusGone:
 		f.messageKey += ".reset"
 	}
-	args := []any{"name", page.FullName(c.Account), "at", q.FormatTime(c.Expires), "circle", q.LocalBoxNames().Circle}
+	args := []any{"name", account.FullName(c.Account), "at", q.FormatTime(c.Expires), "circle", q.LocalBoxNames().Circle}
 	m.Title, m.Text = q.Translate(f.messageKey, args...), q.Translate(f.messageKey+".text", args...)
 	return q.renderInvalidLink(f.status, m)
 }

@@ -66,7 +66,7 @@ func (q *request) renderAccountAdmin(name string, f *page.Form) error {
 		return nil
 	}
 	keeperState, restorable := q.handoverState()
-	body := accountAdminBody{page.FullName(acc), acc.LoginName, q.displayName(acc), q.keepsBox(acc.ID), q.otherKeeperCanSign(acc.ID), restorable, len(keeperState.Keepers) == 2, !q.canIssueResetLink(acc.ID), q.removalNotices(acc.ID)}
+	body := accountAdminBody{account.FullName(acc), acc.LoginName, q.displayName(acc), q.keepsBox(acc.ID), q.otherKeeperCanSign(acc.ID), restorable, len(keeperState.Keepers) == 2, !q.canIssueResetLink(acc.ID), q.removalNotices(acc.ID)}
 	return q.Render(name, page.Page{Title: q.Translate(name+".title", "name", body.DisambiguatedName), ActiveTab: "more", Form: f, Body: body})
 }
 
@@ -104,7 +104,7 @@ func (q *request) handleIssueResetLink(f *page.Form) error {
 	if err != nil {
 		return err
 	}
-	link, err := q.newLinkHandout(page.FullName(acc), loginCodePath(account.PurposePasswordReset, code), "help.letter", resetLinkTTL)
+	link, err := q.newLinkHandout(account.FullName(acc), loginCodePath(account.PurposePasswordReset, code), "help.letter", resetLinkTTL)
 	if err != nil {
 		return err
 	}
@@ -139,7 +139,7 @@ func (q *request) renderResetPassword(f *page.Form) error {
 	if !ok {
 		return err
 	}
-	body := resetPasswordBody{BoxNames: q.LocalBoxNames(), Code: q.R.PathValue("code"), Name: page.FullName(c.Account), Login: c.Account.LoginName,
+	body := resetPasswordBody{BoxNames: q.LocalBoxNames(), Code: q.R.PathValue("code"), Name: account.FullName(c.Account), Login: c.Account.LoginName,
 		KeepsBoxes: q.keepsBox(c.Account.ID), OtherKeeperCanSign: q.otherKeeperCanSign(c.Account.ID), CurrentUser: q.otherLoggedInUser(c.Account.ID)}
 	_, body.CanRestoreSigningKey = q.handoverState()
 	return q.Render("reset", page.Page{Title: q.Translate("reset.title"), Form: f, Body: body})

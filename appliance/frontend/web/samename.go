@@ -1,8 +1,9 @@
 package web
 
 import (
+	"time"
+
 	"redhen/appliance/account"
-	"redhen/appliance/frontend/page"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -34,9 +35,9 @@ func (q *request) findNameMatches(name string) (inviteUserBody, error) {
 	if err != nil {
 		return b, err
 	}
-	names := page.DisplayNames(accounts)
+	names := account.DisplayNames(accounts)
 	for _, a := range account.AccountsWithSimilarName(accounts, name) {
-		b.MatchingAccounts = append(b.MatchingAccounts, matchingAccount{names[a.ID], a.LoginName, q.FormatTime(fromUnixMilli(a.CreatedAt)), a.ID == q.UserSession.Account})
+		b.MatchingAccounts = append(b.MatchingAccounts, matchingAccount{names[a.ID], a.LoginName, q.FormatTime(time.UnixMilli(a.CreatedAt)), a.ID == q.UserSession.Account})
 	}
 	open, err := q.listPendingInvitations()
 	for _, i := range open {
@@ -64,5 +65,5 @@ func (q *request) displayName(a circlestate.Account) string {
 	if name := q.userDisplayNames()[a.ID]; name != "" {
 		return name
 	}
-	return page.FullName(a)
+	return account.FullName(a)
 }

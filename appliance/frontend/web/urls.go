@@ -56,7 +56,7 @@ func (q *request) listPendingInvitations() (list []pendingInvitation, err error)
 	open, err := q.cfg.CircleRecords.UserInvitations()
 	userNames := q.userDisplayNames()
 	for _, i := range open {
-		list = append(list, pendingInvitation{invitationID(i), cmp.Or(i.FullName, i.LoginName), userNames[i.InvitedBy], q.FormatTime(fromUnixMilli(i.ExpiresAt))})
+		list = append(list, pendingInvitation{invitationID(i), cmp.Or(i.FullName, i.LoginName), userNames[i.InvitedBy], q.FormatTime(time.UnixMilli(i.ExpiresAt))})
 	}
 	return list, err
 }
@@ -72,6 +72,3 @@ func (q *request) handleRevokeInvitation(f *page.Form) error {
 // invitationID returns the ID by which forms refer to an invitation: the first 8 bytes of its hash,
 // in hex.
 func invitationID(i circlestate.Invite) string { return hex.EncodeToString(i.SecretHash[:8]) }
-
-// fromUnixMilli converts a stored time in Unix milliseconds.
-func fromUnixMilli(ms int64) time.Time { return time.UnixMilli(ms) }

@@ -114,7 +114,7 @@ func (s *webSession) sendForm(ctx context.Context, method, path string, form url
 
 // sendBody sends a request, follows redirects, and returns the path and the body of the final page.
 func (s *webSession) sendBody(ctx context.Context, method, path, contentType, content string) (finalPath, body string, err error) {
-	req, err := http.NewRequestWithContext(ctx, method, s.baseURL+path, newBodyReader(content))
+	req, err := http.NewRequestWithContext(ctx, method, s.baseURL+path, strings.NewReader(content))
 	if err != nil {
 		return "", "", fmt.Errorf("demo: %w", err)
 	}

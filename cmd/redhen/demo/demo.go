@@ -4,6 +4,7 @@
 package demo
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,6 +18,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -277,7 +279,7 @@ func (d *demoCircle) uploadSamples(ctx context.Context) error {
 // sendWebDAV sends a WebDAV request as the demo user to the box with the given index. It copies the
 // response body to into, unless into is nil.
 func (d *demoCircle) sendWebDAV(ctx context.Context, box int, method, path, body string, into io.Writer) error {
-	req, err := http.NewRequestWithContext(ctx, method, d.boxes[box].URL()+"/dav/"+demoUserLogin+path, newBodyReader(body))
+	req, err := http.NewRequestWithContext(ctx, method, d.boxes[box].URL()+"/dav/"+demoUserLogin+path, strings.NewReader(body))
 	if err != nil {
 		return fmt.Errorf("demo: %w", err)
 	}
@@ -301,7 +303,7 @@ func (d *demoCircle) sendWebDAV(ctx context.Context, box int, method, path, body
 func (d *demoCircle) verifyAllBoxes(ctx context.Context) error {
 	want := sampleFileRequests()[0]
 	for i := range d.boxes {
-		var got bodyBuffer
+		var got bytes.Buffer
 		if err := d.sendWebDAV(ctx, i, http.MethodGet, want.path, "", &got); err != nil {
 			return err
 		}

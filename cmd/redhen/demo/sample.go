@@ -1,20 +1,13 @@
 package demo
 
 import (
-	"bytes"
-	"io"
 	"net/http"
 	"path"
-	"strings"
 	"sync"
 	"time"
 
 	"redhen/cmd/redhen/demo/poster"
 )
-
-type bodyBuffer = bytes.Buffer
-
-func newBodyReader(s string) io.Reader { return strings.NewReader(s) }
 
 // davRequest is a WebDAV request that creates one of the sample files or folders.
 type davRequest struct{ method, path, body string }

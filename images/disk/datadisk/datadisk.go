@@ -214,7 +214,7 @@ func (m *Manager) lockIfIdle() bool {
 	return isIdle
 }
 
-func (m *Manager) devDir() string { return orDefault(m.DevDir, "/dev") }
+func (m *Manager) devDir() string { return cmp.Or(m.DevDir, "/dev") }
 
 func (m *Manager) devicePath(d disk.Disk) string { return filepath.Join(m.devDir(), d.Name) }
 
@@ -233,7 +233,7 @@ func (d CandidateDisk) MatchesTypedName(typed string) bool {
 // findDisk returns the disk with the given device path. It fails if the box is about to adopt a disk.
 func (m *Manager) findDisk(device string) (disk.Disk, error) {
 	if o, ok, err := ReadAssignment(m.CardDataDir); err != nil || ok && !o.MoveComplete {
-		return disk.Disk{}, newRefusal(CodeAlreadyAssigned, []any{"disk", o.DiskName}, "This box is about to store its data on %s. Nothing was changed. Restart the box first.", orDefault(o.DiskName, "a disk"))
+		return disk.Disk{}, newRefusal(CodeAlreadyAssigned, []any{"disk", o.DiskName}, "This box is about to store its data on %s. Nothing was changed. Restart the box first.", cmp.Or(o.DiskName, "a disk"))
 	}
 	for _, d := range disk.List(m.RootFS) {
 		if "/dev/"+d.Name == device {
@@ -292,7 +292,7 @@ func isInitialized(device string) (bool, error) {
 }
 
 // displayName returns the name that the user sees for a disk and must type to have it erased.
-func displayName(d disk.Disk) string { return orDefault(strings.TrimSpace(d.Model), d.Name) }
+func displayName(d disk.Disk) string { return cmp.Or(strings.TrimSpace(d.Model), d.Name) }
 
 // minDiskSize is the minimum size of a data disk, in bytes. A smaller disk would gain nothing.
 const minDiskSize = 1 << 30
@@ -341,11 +341,4 @@ func errNoSuchDisk(device string) error {
 
 func newRefusal(code RefusalCode, details []any, format string, args ...any) error {
 	return &flash.RefusedError{Code: string(code), Details: details, Message: fmt.Sprintf(format, args...)}
-}
-
-func orDefault(s, fallback string) string {
-	if s == "" {
-		return fallback
-	}
-	return s
 }

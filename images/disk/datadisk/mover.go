@@ -1,6 +1,7 @@
 package datadisk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync/atomic"
@@ -204,7 +205,7 @@ func (m *Manager) mountTarget(id string) (dir string, unmount func(), err error)
 	if m.mountTargetForTest != nil {
 		return m.mountTargetForTest(id)
 	}
-	dir = orDefault(m.TargetMountDir, layout.NewDiskMountDir)
+	dir = cmp.Or(m.TargetMountDir, layout.NewDiskMountDir)
 	unmount = func() { _ = disk.Unmount(dir) } // fails if nothing is mounted
 	unmount()                                  // a process that was killed has left its mount behind
 	m.inspectMu.Lock()

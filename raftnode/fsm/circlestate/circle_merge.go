@@ -1,6 +1,7 @@
 package circlestate
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"slices"
@@ -219,7 +220,7 @@ func (v View) PreviewMerge(d MergeBundle, inviter ident.BoxID, maxUsers int) (Me
 	}
 	for _, a := range v.Accounts() {
 		if _, isKeeper := r.KeeperKey(a.ID); isKeeper {
-			o.InvitingCircleKeepers = append(o.InvitingCircleKeepers, displayName(a))
+			o.InvitingCircleKeepers = append(o.InvitingCircleKeepers, cmp.Or(a.FullName, a.LoginName))
 		}
 	}
 	w := newCircleMergeTxn(&txn{View: v, cmd: Command{ProposerBox: inviter}, meta: v.readMeta(), roster: r}, d)
@@ -235,13 +236,6 @@ func (v View) PreviewMerge(d MergeBundle, inviter ident.BoxID, maxUsers int) (Me
 	}
 	o.RenamedLogins, o.RenamedSpaces, o.CommonSpaceCount = w.completedMerge.RenamedLogins, w.renamedSpaces, len(w.completedMerge.CommonSpaces)
 	return o, Done
-}
-
-func displayName(a Account) string {
-	if a.FullName != "" {
-		return a.FullName
-	}
-	return a.LoginName
 }
 
 func (m *MergeCircle) check() error {

@@ -49,7 +49,7 @@ func OpenLazy(path string) (*Store, error) {
 // writeFreeList commits an empty transaction so that a large file gets a free page list. A full
 // disk is not an error.
 func (s *Store) writeFreeList() error {
-	if err := s.update(func(*bolt.Tx) error { return nil }); !isDiskFull(err) {
+	if err := s.update(func(*bolt.Tx) error { return nil }); !vfs.IsDiskFull(err) {
 		return err
 	}
 	return nil

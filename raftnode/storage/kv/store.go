@@ -16,6 +16,7 @@ import (
 
 	"redhen/provision/atomicfile"
 	"redhen/provision/statedir"
+	"redhen/raftnode/storage/vfs"
 )
 
 var (
@@ -404,7 +405,7 @@ func (s *Store) flushLocked() error {
 		s.backupBacklog.add(s.flushingChanges)
 		os.Remove(s.redoPath()) // a redo log that remains does not match the file, and is ignored
 	}
-	if isDiskFull(err) {
+	if vfs.IsDiskFull(err) {
 		err = fmt.Errorf("%w: %v", ErrDiskFull, err)
 	}
 	return s.finishFlush(at, err)
@@ -476,10 +477,6 @@ func writeChanges(tx *bolt.Tx, c *changeSet, at raftPosition, sum *uint64) (err 
 		return err
 	}
 	return writePositionAndChecksumSum(tx, at, *sum)
-}
-
-func isDiskFull(err error) bool {
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
 // Close flushes and closes the store. Further calls do nothing.

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"redhen/raftnode/storage/vfs"
 )
 
 func newTestStore(t testing.TB) *Store {
@@ -245,7 +247,7 @@ func TestFlush_FailsWhenFileCannotGrow(t *testing.T) {
 	if err := syscall.Getrlimit(syscall.RLIMIT_FSIZE, &limit); err != nil {
 		t.Skip(err)
 	}
-	if !isDiskFull(fmt.Errorf("write: %w", syscall.ENOSPC)) || isDiskFull(syscall.EIO) {
+	if !vfs.IsDiskFull(fmt.Errorf("write: %w", syscall.ENOSPC)) || vfs.IsDiskFull(syscall.EIO) {
 		t.Error("a full disk is not told apart")
 	}
 	s.db.MaxSize = 64 << 10

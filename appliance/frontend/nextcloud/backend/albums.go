@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 
+	"redhen/appliance/account"
 	"redhen/appliance/feature/album"
 	"redhen/appliance/feature/spaceprovider"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/nextcloud/mounts"
-	"redhen/appliance/frontend/page"
 	"redhen/provision/ident"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
@@ -37,7 +37,7 @@ func (u userAlbums) Mounts() (list []mounts.Mount, _ error) {
 			owner, _ := v.Account(a.OwnerID)
 			list = append(list, mounts.Mount{
 				SpaceID: a.ID, Files: albums.FS(a, u.user), ReadState: readTokenAdapter{u.node.Space(a.StorageID())},
-				OwnerLogin: owner.LoginName, OwnerName: page.FullName(owner), AlbumTitle: a.FolderName, FavoriteStore: u.reactions.HeartsForUser(u.user, a.SpaceName),
+				OwnerLogin: owner.LoginName, OwnerName: account.FullName(owner), AlbumTitle: a.FolderName, FavoriteStore: u.reactions.HeartsForUser(u.user, a.SpaceName),
 			})
 		}
 		return nil

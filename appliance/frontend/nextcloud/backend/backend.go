@@ -12,7 +12,6 @@ import (
 	"redhen/appliance/feature/album"
 	"redhen/appliance/feature/spaceprovider"
 	"redhen/appliance/frontend/nextcloud"
-	"redhen/appliance/frontend/page"
 	"redhen/provision/ident"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
@@ -52,7 +51,7 @@ func (a Authenticator) Authenticate(ctx context.Context, name, password string) 
 	}
 	files, err := a.SpaceProvider.Space(ctx, id, acc.LoginName)
 	return nextcloud.User{
-		ID: id, Login: acc.LoginName, FormerLogin: formerLogin, FullName: page.FullName(acc), SpaceID: acc.PersonalSpace, Files: files, ReadState: readTokenAdapter{a.Node.Space(acc.PersonalSpace)},
+		ID: id, Login: acc.LoginName, FormerLogin: formerLogin, FullName: account.FullName(acc), SpaceID: acc.PersonalSpace, Files: files, ReadState: readTokenAdapter{a.Node.Space(acc.PersonalSpace)},
 		AlbumSource:         userAlbums{a.Node, a.SpaceProvider, a.Reactions, id},
 		DataLossFingerprint: func() string { return a.dataLossFingerprint(ctx, id) },
 	}, err

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"slices"
 
+	"redhen/appliance/account"
 	"redhen/appliance/account/vault"
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page"
@@ -75,7 +76,7 @@ func (p *Pages) renderSettings(q *page.Request, f *page.Form, b settingsBody) er
 			b.AppPasswordCount = len(slices.DeleteFunc(acc.AppPasswords, func(p circlestate.AppPassword) bool { return !p.IsPassword() }))
 		}
 	}
-	b.IsKeeper, b.EmailAddress, b.SenderAddress, b.ConfiguredBy = q.IsKeeper(), to.EmailAddress, server.FromAddress, page.DisplayNames(accounts)[server.ConfiguredBy]
+	b.IsKeeper, b.EmailAddress, b.SenderAddress, b.ConfiguredBy = q.IsKeeper(), to.EmailAddress, server.FromAddress, account.DisplayNames(accounts)[server.ConfiguredBy]
 	if cards := p.mailCards(q, status.Report{}); cards != nil {
 		b.MailProblem = cards[0].Text
 	}

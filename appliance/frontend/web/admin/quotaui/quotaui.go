@@ -5,6 +5,7 @@ package quotaui
 import (
 	"embed"
 
+	"redhen/appliance/account"
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
@@ -66,7 +67,7 @@ func (p *Pages) renderQuotaPage(q *page.Request, f *page.Form) error {
 	if err != nil {
 		return err
 	}
-	b, names := quotaBody{BoxNames: q.LocalBoxNames(), UnavailableReason: r.Quotas.DescribePendingUpdates(q.Translator)}, page.DisplayNames(accounts)
+	b, names := quotaBody{BoxNames: q.LocalBoxNames(), UnavailableReason: r.Quotas.DescribePendingUpdates(q.Translator)}, account.DisplayNames(accounts)
 	for _, a := range accounts {
 		if a.ID == q.UserSession.Account {
 			continue

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/account"
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
@@ -36,7 +37,7 @@ func (p *Pages) reviewItems(q *page.Request) (items []credentialReviewItem) {
 		if e.IsRevoked {
 			continue
 		}
-		kind, name := strconv.Itoa(int(e.Ref.Kind)), page.FullName(e.Owner)
+		kind, name := strconv.Itoa(int(e.Ref.Kind)), account.FullName(e.Owner)
 		it := credentialReviewItem{FieldName: fmt.Sprintf("r%s-%s-%x", kind, e.Ref.Account, e.Ref.ID), TimeText: q.FormatTime(time.UnixMilli(e.CreatedAt))}
 		if e.Ref.Kind == circlestate.CredClientSecret {
 			it.TimeText = "" // the circle has no record of when it was created

@@ -181,5 +181,5 @@ func (r *pageRequest) userNames() map[ident.AccountID]string {
 	if err != nil {
 		return nil // a listing is still useful without user names
 	}
-	return page.DisplayNames(accounts)
+	return account.DisplayNames(accounts)
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"redhen/appliance/account"
 	"redhen/appliance/frontend/page"
 	"redhen/board/removable"
 	"redhen/provision/ident"
@@ -93,7 +94,7 @@ func (p *Pages) loadDiskSection(q *page.Request) diskSectionData {
 	d := diskSectionData{CanDetectDisks: p.ListVolumes != nil, IsKeeper: q.IsKeeperOfThisBox(), HouseName: q.LocalBoxNames().House}
 	names := map[ident.AccountID]string{}
 	if accounts, err := p.Users.Accounts(); err == nil && d.IsKeeper { // on error, no borrowers are offered
-		names = page.DisplayNames(accounts)
+		names = account.DisplayNames(accounts)
 		delete(names, q.UserSession.Account)
 	}
 	for id, name := range names {

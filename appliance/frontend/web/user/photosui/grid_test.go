@@ -119,7 +119,7 @@ func FuzzAddresses(f *testing.F) {
 
 func TestAspectClass_RoundsAndClampsRatios(t *testing.T) {
 	for size, want := range map[[2]int]string{{4032, 3024}: "r133", {3024, 4032}: "r75", {1920, 1080}: "r178", {6000, 4000}: "r150", {16000, 900}: "r260", {1, 5000}: "r56", {}: "r133"} {
-		if got := nearestAspectClass(size[0], size[1]); got != want {
+		if got := AspectRatioClass(size[0], size[1]); got != want {
 			t.Errorf("%v: %s, want %s", size, got, want)
 		}
 	}

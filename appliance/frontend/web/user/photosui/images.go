@@ -29,7 +29,7 @@ func (v *request) handleThumbnail() error {
 	case errors.Is(err, space.ErrNotFound):
 		return err
 	case err != nil:
-		return v.writeImage("image/svg+xml", placeholderSVG(v.path), false)
+		return v.writeImage("image/svg+xml", PlaceholderIcon(v.path), false)
 	}
 	return v.writeImage("image/jpeg", jpeg, final)
 }
@@ -111,9 +111,9 @@ func (v *request) writeImage(contentType string, data []byte, final bool) error 
 	return nil
 }
 
-// placeholderSVG returns the SVG image for a photo or video that has no thumbnail. Its grey suits
+// PlaceholderIcon returns the SVG image for a photo or video that has no thumbnail. Its grey suits
 // both the light and the dark theme.
-func placeholderSVG(path string) []byte {
+func PlaceholderIcon(path string) []byte {
 	symbol := `<path d="m141 137 13-16 9 10 6-7 10 13z" fill="#9c8d7e"/><circle cx="169" cy="111" r="4.500" fill="#9c8d7e"/>`
 	if _, name := space.Split(path); photometa.KindOf(name) == photometa.Video {
 		symbol = `<path d="M153 108v24l20-12z" fill="#9c8d7e"/>`

@@ -84,7 +84,7 @@ func (v *request) newTile(ph photos.Photo, dateText string) Tile {
 	_, name := space.Split(ph.Path)
 	s := Tile{
 		ID: "p" + ph.VersionTag, URL: v.withQuery(v.fileURL("/photo", ph.Path)), ThumbnailURL: v.fileURL("/print", ph.Path) + "?v=" + ph.VersionTag,
-		Alt: dateText + ", " + collation.DisplayName(name), AspectClass: nearestAspectClass(ph.Width, ph.Height), IsVideo: ph.IsVideo, IsLivePhoto: ph.IsLive(), IsFavourite: ph.Favourite && v.album == nil,
+		Alt: dateText + ", " + collation.DisplayName(name), AspectClass: AspectRatioClass(ph.Width, ph.Height), IsVideo: ph.IsVideo, IsLivePhoto: ph.IsLive(), IsFavourite: ph.Favourite && v.album == nil,
 		ThumbnailPending: !ph.HasThumbnail && !ph.ThumbnailUnavailable, Path: ph.Path, DurationText: DurationText(ph),
 	}
 	switch {
@@ -125,10 +125,10 @@ func needsBrowserThumbnail(name string) bool {
 	return k.Category == filetype.Video && k.CanDisplayInline() || k.MediaType == "image/avif"
 }
 
-// nearestAspectClass returns the class in photos.css that is closest to the aspect ratio of an
+// AspectRatioClass returns the class in photos.css that is closest to the aspect ratio of an
 // image. The classes are named after their width at a height of 100, and range from "r56" to
 // "r260". Panoramas and very narrow images outside that range are cropped to fit a row.
-func nearestAspectClass(width, height int) string {
+func AspectRatioClass(width, height int) string {
 	if width <= 0 || height <= 0 {
 		return "r133"
 	}
