@@ -31,7 +31,6 @@ type Host interface {
 	SetTypedAddr(box ident.BoxID, text string) error
 	LookupTypedAddr(context.Context, ident.BoxID) []netip.AddrPort
 
-	DirectoryNodes() []string
 	AddDirectoryNodes(lines []string)
 	CanBeFound(context.Context) bool
 	DiagnoseTicket(ticketID string) p2papi.Diagnosis

@@ -22,9 +22,8 @@ const (
 
 // Child is a running child process.
 type Child struct {
-	cmd     *exec.Cmd
-	exited  chan struct{} // closed after waitErr is set
-	waitErr error
+	cmd    *exec.Cmd
+	exited chan struct{} // closed when the child has exited
 }
 
 // Start starts a program. Its output is logged at debug level, or discarded if log is nil.
@@ -48,7 +47,7 @@ func Start(log *slog.Logger, program string, args ...string) (*Child, error) {
 		if err != nil {
 			return
 		}
-		c.waitErr = c.cmd.Wait()
+		_ = c.cmd.Wait()               // callers only need to know that the child has exited
 		c.signalGroup(syscall.SIGKILL) // kill any processes that the child left behind
 		w.Close()
 		close(c.exited)

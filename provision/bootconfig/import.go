@@ -172,7 +172,6 @@ type cardFile struct {
 	state    fileState
 	settings Settings
 	skipWipe bool // keep the file: it has errors for the user to correct, or is too short to hold a secret
-	content  []byte
 }
 
 // fileState says how far a file on the card has been processed.
@@ -247,7 +246,7 @@ func (im *importer) processFile(src fileFormat, name string) {
 		im.addProblems(Problem{FileName: name, IsSettingLost: true, Code: CodeReadFailed})
 		return
 	}
-	f := &cardFile{fileFormat: src, name: name, size: size, content: content, checksum: sha256Hex(content)}
+	f := &cardFile{fileFormat: src, name: name, size: size, checksum: sha256Hex(content)}
 	switch {
 	case hasWipeMarker(content):
 		f.state = fileWipeInterrupted

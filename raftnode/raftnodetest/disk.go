@@ -58,9 +58,6 @@ func (d *Disk) StartDroppingSyncs() error {
 	return copyDir(d.rollbackDir(), d.dir)
 }
 
-// HasDroppedSyncs reports whether syncs have been ignored since the box was started.
-func (d *Disk) HasDroppedSyncs() bool { return d.hasDroppedSyncs }
-
 // rollbackDir returns the directory that holds the state files as they were when the disk began to
 // ignore syncs.
 func (d *Disk) rollbackDir() string { return d.dir + ".honest" }

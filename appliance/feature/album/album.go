@@ -46,8 +46,6 @@ type Album struct {
 	OwnerID        ident.AccountID
 	// UserPermission is the access right that the user has in the album.
 	UserPermission circlestate.Permission
-	// UserCanEdit reports whether the user's right is "Can edit"; see [circlestate.SpaceMember.CanEdit].
-	UserCanEdit bool
 	// Members lists the owner first, then the other members in the order in which they joined.
 	Members []circlestate.SpaceMember
 	// CreatedAt is the time of creation. DeletedAt is the time at which the album was deleted, or
@@ -72,7 +70,7 @@ func albumFromSpace(sp circlestate.Space, user ident.AccountID) Album {
 	a := Album{
 		ID: sp.ID, SpaceName: sp.Name, Title: cmp.Or(sp.Title, sp.Name), IsSharedFolder: sp.IsSharedFolder, OwnerID: sp.OwnerID, UserPermission: sp.PermissionOf(user),
 		Members: slices.Concat([]circlestate.SpaceMember{{Account: sp.OwnerID, Permission: circlestate.PermissionManage}}, sp.Members), CreatedAt: time.UnixMilli(sp.CreatedAt),
-		SourceSelection: sp.Selection, UserCanEdit: sp.Member(user).CanEdit, Share: sp.FolderShare, record: sp,
+		SourceSelection: sp.Selection, Share: sp.FolderShare, record: sp,
 	}
 	if sp.DeletedAt != 0 {
 		a.DeletedAt = time.UnixMilli(sp.DeletedAt)

@@ -37,7 +37,7 @@ type EditableEvent struct {
 
 // CreateEvent adds an event to a calendar. If the calendar already has the event with this UID,
 // CreateEvent leaves it unchanged and succeeds, so that a request can be repeated.
-func (o *Organizer) CreateEvent(ctx context.Context, files *space.FS, c Collection, uid string, f ical.EventFields, opt ical.EditOptions) error {
+func (o *Organizer) CreateEvent(ctx context.Context, c Collection, uid string, f ical.EventFields, opt ical.EditOptions) error {
 	content := ical.NewEvent(uid, f, &o.timeZoneCache, opt).Bytes()
 	_, err := o.Put(ctx, c.Files, c, uid+KindCalendar.FileExtension(), content, Preconditions{IfNoneMatch: []string{"*"}})
 	return ignoreError(err, space.ErrPrecondition)

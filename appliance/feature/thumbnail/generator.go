@@ -28,7 +28,7 @@ import (
 var ErrNoThumbnail = errors.New("cannot generate a thumbnail")
 
 const (
-	defaultCacheBytes   = 16 << 20
+	cacheBytes          = 16 << 20 // memory that cached thumbnails may use
 	defaultChildTimeout = time.Minute
 	maxPhotoBytes       = 100 << 20 // maximum size of a JPEG or HEIC file
 	maxStreamedBytes    = 2 << 30   // maximum size of a TIFF, BMP, Photoshop or raw file
@@ -37,8 +37,6 @@ const (
 
 // Config configures a Generator. The zero value is valid.
 type Config struct {
-	// CacheBytes is the amount of memory that cached thumbnails may use. Zero means 16 MB.
-	CacheBytes int
 	// ChildProgram is the path of a program that calls RunChild when it is started with
 	// ChildCommand. If it is empty and the running program is redhen, that program is used. Any
 	// other program, such as a test, then decodes in its own process.
@@ -60,7 +58,7 @@ type Generator struct {
 // New returns a Generator, which does not need to be closed.
 func New(cfg Config) *Generator {
 	cfg.ChildProgram, cfg.ChildTimeout = cmp.Or(cfg.ChildProgram, selfExecutable()), cmp.Or(cfg.ChildTimeout, defaultChildTimeout)
-	return &Generator{cfg, newLRUCache(cmp.Or(cfg.CacheBytes, defaultCacheBytes)), make(chan struct{}, maxOpenFiles), make(chan struct{}, 1), retryTracker{}}
+	return &Generator{cfg, newLRUCache(cacheBytes), make(chan struct{}, maxOpenFiles), make(chan struct{}, 1), retryTracker{}}
 }
 
 // MayHaveThumbnail reports whether a file with the given name and size in bytes may have a

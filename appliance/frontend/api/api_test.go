@@ -86,7 +86,7 @@ func TestClient_DetectsInterruptedResponse(t *testing.T) {
 	if steps != 1 {
 		t.Errorf("%d steps before the end, want 1", steps)
 	}
-	assertAPIError(t, "file", c.DownloadFile(t.Context(), "anna", "/x", io.Discard), api.CodeFileError)
+	assertAPIError(t, "file", api.SpaceTree(c, "anna").Download(t.Context(), "/x", false, io.Discard), api.CodeFileError)
 	_, err = api.GetStatus.Get(t.Context(), c)
 	assertAPIError(t, "nonsense", err, api.CodeInternal)
 }

@@ -83,11 +83,6 @@ func (c *Client) ListDir(ctx context.Context, space, path string) ([]FileEntry, 
 	return SpaceTree(c, space).List(ctx, path)
 }
 
-// DownloadFile writes the latest version of a file to w.
-func (c *Client) DownloadFile(ctx context.Context, space, path string, w io.Writer) error {
-	return SpaceTree(c, space).Download(ctx, path, false, w)
-}
-
 // TreeClient reads a tree of files. It does not wait for boxes that are offline.
 type TreeClient struct {
 	client       *Client

@@ -180,7 +180,7 @@ func TestRemoteClient_VerifiesCertificateAndReusesConnection(t *testing.T) {
 	client.remote.pool.MaxConnsPerHost = 1 // a request must not overtake the return of the connection
 	for range 3 {
 		var file strings.Builder
-		if err := errors.Join(ListSpaces.Run(t.Context(), client, None{}), client.DownloadFile(t.Context(), "anna", "/a.html", &file)); err != nil || file.String() != "<p>Hens" {
+		if err := errors.Join(ListSpaces.Run(t.Context(), client, None{}), SpaceTree(client, "anna").Download(t.Context(), "/a.html", false, &file)); err != nil || file.String() != "<p>Hens" {
 			t.Fatalf("%q, %v", &file, err)
 		}
 	}

@@ -7,13 +7,11 @@ import (
 	"strings"
 
 	"redhen/appliance/public/domain"
-	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )
 
 // FormerNameApp identifies the app password of an app that is still connected to a former name.
 type FormerNameApp struct {
-	Account                           ident.AccountID
 	LoginName, AppPasswordID, AppName string
 }
 
@@ -39,7 +37,7 @@ func (g *Gateway) findApps(matches func(hostPort string) bool) (apps []FormerNam
 		}
 		for _, p := range acc.AppPasswords {
 			if matches(lastUsed[p.ID]) {
-				apps = append(apps, FormerNameApp{acc.ID, acc.LoginName, p.ID, p.Name})
+				apps = append(apps, FormerNameApp{acc.LoginName, p.ID, p.Name})
 			}
 		}
 	}

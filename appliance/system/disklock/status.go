@@ -115,7 +115,6 @@ type Status struct {
 	CanEnable          bool // the circle has the required format level
 	Houses             int
 	Enabled            bool
-	EnabledBy          ident.AccountID
 	HasUnconfirmedCode bool        // a new or merged circle's recovery code has not been typed back
 	CheckedAt          time.Time   // when a keeper last showed that they have a password or the code
 	Boxes              []BoxStatus // the active boxes
@@ -141,7 +140,7 @@ func (m *Manager) Status() Status {
 	own := m.settings.Load().following(v.policy)
 	s := Status{
 		CanEnable: v.level >= formatLevel, Houses: len(v.roster.ActiveHouses()),
-		Enabled: own.Enabled, EnabledBy: own.EnabledBy, HasUnconfirmedCode: v.policy.PendingCode != "",
+		Enabled: own.Enabled, HasUnconfirmedCode: v.policy.PendingCode != "",
 	}
 	if v.policy.CheckedAt != 0 {
 		s.CheckedAt = time.UnixMilli(v.policy.CheckedAt)

@@ -115,9 +115,6 @@ func (b *Box) waitUntilReady(ctx context.Context) error {
 // URL returns the base URL of the box's web UI, without a trailing slash.
 func (b *Box) URL() string { return "http://" + b.HTTPAddr }
 
-// Exited returns a channel that is closed when the process has exited.
-func (b *Box) Exited() <-chan struct{} { return b.exited }
-
 // PID returns the ID of the box's process.
 func (b *Box) PID() int { return b.cmd.Process.Pid }
 

@@ -93,11 +93,6 @@ func EncodeManifest(img ImageInfo) ([]byte, error) {
 	return append(b, '\n'), err
 }
 
-// ImagerLaunchURL returns a link that opens Imager with the manifest at the given http or https URL.
-func ImagerLaunchURL(manifestURL string) string {
-	return "rpi-imager://open?repo=" + url.QueryEscape(manifestURL)
-}
-
 // maxManifestSize is the size in bytes of the largest manifest that DecodeManifest accepts.
 const maxManifestSize = 64 << 10
 

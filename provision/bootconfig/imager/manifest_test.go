@@ -40,9 +40,6 @@ func TestManifest_EncodesAndDecodes(t *testing.T) {
 			t.Errorf("accepted: %+v", broken)
 		}
 	}
-	if got, want := ImagerLaunchURL("https://x.org/a.json?b=c"), "rpi-imager://open?repo=https%3A%2F%2Fx.org%2Fa.json%3Fb%3Dc"; got != want {
-		t.Errorf("got %s", got)
-	}
 	read, err := DecodeManifest(b)
 	if want := img; err != nil || read.URL != want.URL || read.SHA256 != want.SHA256 || read.DownloadSHA256 != want.DownloadSHA256 || read.UncompressedSize != want.UncompressedSize || read.Version != want.Version {
 		t.Errorf("read again: %+v, %v", read, err)

@@ -2,14 +2,6 @@ package circlestate
 
 import "redhen/raftnode/fsm/datakind"
 
-// KindOfSpace returns the kind of data that a space holds.
-func (v View) KindOfSpace(s Space) *datakind.Kind {
-	if v.IsPersonalSpace(s) {
-		return datakind.Files
-	}
-	return s.sharedKind()
-}
-
 // sharedKind returns the kind of a space that is not a personal space.
 func (s Space) sharedKind() *datakind.Kind {
 	switch {

@@ -108,8 +108,8 @@ func TestLayer_WithBaseCopiesChanges(t *testing.T) {
 	if got := scanPairs(m, "", ""); !slices.Equal(got, []string{"k=b", "mine=2", "only=b"}) {
 		t.Errorf("copy: %q", got)
 	}
-	if l.ChangedKeyCount() != 1 {
-		t.Errorf("got %d changes, want 1", l.ChangedKeyCount())
+	if l.changes.Len() != 1 {
+		t.Errorf("got %d changes, want 1", l.changes.Len())
 	}
 }
 

@@ -31,9 +31,6 @@ func NewLayer(base Reader) *Layer { return &Layer{base, new(changeSet)} }
 // copied on write, so the call itself is cheap.
 func (l *Layer) WithBase(base Reader) *Layer { return &Layer{base, l.changes.Copy()} }
 
-// ChangedKeyCount returns the number of keys that the layer changes.
-func (l *Layer) ChangedKeyCount() int { return l.changes.Len() }
-
 // Get implements Reader.
 func (l *Layer) Get(key []byte) []byte {
 	if v, ok := l.changes.Get(string(key)); ok {

@@ -26,9 +26,6 @@ const ImagePrefix = "image/"
 // treats these objects like the parts of images.
 const UnsavedPrefix = "snapshots/aside/"
 
-// MaxMetaSize is the maximum size of an object's metadata, in bytes.
-const MaxMetaSize = 60 << 10
-
 var (
 	// ErrFenced means that a write changed nothing because its run no longer holds the lease.
 	ErrFenced = errors.New("the run no longer holds the lease")

@@ -36,10 +36,9 @@ func NewPublisher(fs *space.FS) Publisher { return Publisher{fs: fs} }
 
 // State describes the published content and the draft of a site.
 type State struct {
-	// PublishedFileCount and Bytes describe the published files. HasIndexPage reports whether they include
-	// an index page.
+	// PublishedFileCount counts the published files. HasIndexPage reports whether they include an
+	// index page.
 	PublishedFileCount int
-	PublishedBytes     int64
 	HasIndexPage       bool
 	// PublishedAt is the time of the last publish or undo, and PublishedBy is the user who
 	// performed it. Both are zero if there was none.
@@ -103,7 +102,7 @@ func (d Publisher) State(ctx context.Context) (State, error) {
 		return State{}, err
 	}
 	last := readPublishRecord(public.rootInfo)
-	s := State{PublishedFileCount: len(public.files), PublishedBytes: public.totalBytes(), HasIndexPage: public.hasIndexPage(), PublishedAt: last.publishedAt(), PublishedBy: last.PublishedBy,
+	s := State{PublishedFileCount: len(public.files), HasIndexPage: public.hasIndexPage(), PublishedAt: last.publishedAt(), PublishedBy: last.PublishedBy,
 		LastChangeWasUndo: last.IsUndo, PreviousWasEmpty: last.PreviousWasEmpty, VersionToken: versionTokenOf(public.rootInfo), SourceFolder: readSourceFolder(public.rootInfo)}
 	if s.CanUndo, err = d.canRestorePreviousFolder(ctx, last.PreviousFolderNodeID); err != nil {
 		return s, err

@@ -17,9 +17,7 @@ import (
 type UploadedFile struct {
 	// Path includes the folders that contained the file, as in "eggs/img/hen.jpg".
 	Path string
-	// ModTime is zero if the modification time is unknown.
-	ModTime time.Time
-	Body    io.Reader
+	Body io.Reader
 }
 
 // FromUpload returns a Source for what a user dropped onto a web page: a folder, several files, or
@@ -73,7 +71,7 @@ func zipUploadedFiles(w io.Writer, next func() (UploadedFile, error)) error {
 			return newCodedError(space.ErrBadName, "site-bad-name", "name", sanitizeNameForMessage(name))
 		}
 		count++
-		body, err := z.CreateHeader(&zip.FileHeader{Name: name, Modified: timeOrNow(d.ModTime)})
+		body, err := z.CreateHeader(&zip.FileHeader{Name: name, Modified: time.Now()})
 		if err == nil && !strings.HasSuffix(name, "/") {
 			_, err = io.Copy(body, d.Body)
 		}

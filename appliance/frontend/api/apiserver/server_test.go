@@ -168,7 +168,7 @@ func TestAPI_MissingSpaceOrFile(t *testing.T) {
 	assertAPIError(t, "no such space", err, api.CodeFileError)
 	_, err = c.ListDir(t.Context(), "anna", "/../x")
 	assertAPIError(t, "no such path", err, api.CodeFileError)
-	assertAPIError(t, "no such file", c.DownloadFile(t.Context(), "anna", "/x", io.Discard), api.CodeFileError)
+	assertAPIError(t, "no such file", api.SpaceTree(c, "anna").Download(t.Context(), "/x", false, io.Discard), api.CodeFileError)
 }
 
 // TestAPI_RejectsBadRequests checks that requests that our client would never send are rejected

@@ -45,7 +45,7 @@ func (s shapedServer) ServeSite(w http.ResponseWriter, r *http.Request, v site.V
 	a := &shapedResponse{shaper: s.shaper, visit: v}
 	a.throttledWriter = throttledWriter{w, r.Context(), bytesPerVisitorTurn, a.waitForBandwidth}
 	defer a.releaseAll()
-	if err := a.acquireSlots(r); err != nil {
+	if err := a.acquireSlots(); err != nil {
 		a.refuse(err)
 		return
 	}
@@ -68,7 +68,7 @@ type shapedResponse struct {
 
 // acquireSlots waits for a slot in each of three semaphores, which limit the concurrent responses
 // per source address, the concurrent responses in total, and the responses that are being computed.
-func (s *shapedResponse) acquireSlots(r *http.Request) error {
+func (s *shapedResponse) acquireSlots() error {
 	if s.visit.UserID == "" && s.shaper.MonthlyUsage().IsExhausted() {
 		return ErrMonthlyQuotaExceeded
 	}

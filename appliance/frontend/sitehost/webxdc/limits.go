@@ -70,10 +70,8 @@ func (c *usageCounts) add(e *indexEntry, now time.Time) {
 // one more update fits the site's quotas.
 type siteUsage struct {
 	totalCounts, anonymousCounts usageCounts
-	// hasUpdateAlready reports that the site already has the update that a visitor is sending.
 	// updateModTimeMillis is the modification time that the update's file has or will get, in Unix
 	// milliseconds.
-	hasUpdateAlready    bool
 	updateModTimeMillis int64
 }
 
@@ -83,7 +81,7 @@ func measureUsage(o updateOrder, k updateKey, now time.Time) siteUsage {
 	t := siteUsage{updateModTimeMillis: now.UnixMilli()}
 	for _, p := range o {
 		if p.updateKey == k {
-			return siteUsage{hasUpdateAlready: true, updateModTimeMillis: p.modTimeMillis}
+			return siteUsage{updateModTimeMillis: p.modTimeMillis} // the site has this update already, so no quota applies
 		}
 		t.updateModTimeMillis = max(t.updateModTimeMillis, p.modTimeMillis+1) // the new update must sort after all known updates, even if the boxes' clocks differ
 		t.totalCounts.add(p.indexEntry, now)

@@ -146,7 +146,6 @@ func (s *Service) reviewDirs() {
 type Stored struct {
 	ID, Name   string
 	QuotaBytes int64
-	PairedAt   time.Time
 	IsOverdue  bool // no backup has arrived for [OverdueAfter], and the first one is not on its way
 	Usage      store.Usage
 	Err        error // the store cannot be opened
@@ -158,7 +157,7 @@ func (s *Service) Stored() (list []Stored) {
 		if !c.StoppedAt.IsZero() {
 			continue
 		}
-		h, b := s.holdingOf(c), Stored{ID: c.ID, Name: c.Name, QuotaBytes: c.QuotaBytes, PairedAt: c.PairedAt}
+		h, b := s.holdingOf(c), Stored{ID: c.ID, Name: c.Name, QuotaBytes: c.QuotaBytes}
 		b.Err = h.use(func(d *store.Dir) error { b.Usage = d.Usage(); return nil })
 		h.mu.Lock()
 		b.IsOverdue = time.Since(cmp.Or(b.Usage.LastCommit, c.PairedAt)) > OverdueAfter && (b.Usage.Snapshots > 0 || h.users == 0)

@@ -26,10 +26,6 @@ const (
 	PassedText   = "That was all. As it should be."
 )
 
-// AllowedFeaturesPagePath is the path of the page that loads styles, images, modules, files and a
-// frame, by both relative and root-relative URLs.
-const AllowedFeaturesPagePath = "deep/works"
-
 // EscapeAttempt holds the parameters for the test page that attempts to escape the sandbox for
 // user-published websites. The page tries to log the browser in as another user, so after the visit
 // a test should check who is logged in.

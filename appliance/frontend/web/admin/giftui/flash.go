@@ -21,7 +21,7 @@ type CardFlasher interface {
 var _ CardFlasher = flash.CardWriter{}
 
 // cardFlashState is the state of the background job that flashes one SD card.
-type cardFlashState struct{ GiftID, HouseName, CardDescription string }
+type cardFlashState struct{ HouseName, CardDescription string }
 
 // cardFlashProgress is the template data of the page section that shows the progress of flashing.
 type cardFlashProgress struct {
@@ -80,7 +80,7 @@ func (p *Pages) handleStartFlash(q *page.Request, f *page.Form) error {
 	if err := q.Confirm(); err != nil {
 		return q.RenderFormError(f, err, rerenderForm, "password")
 	}
-	started := p.flashJob.Start(q, cardFlashState{q.R.PathValue("id"), g.HouseName, target.Description}, func(ctx context.Context, _ func(func(*cardFlashState))) error {
+	started := p.flashJob.Start(q, cardFlashState{g.HouseName, target.Description}, func(ctx context.Context, _ func(func(*cardFlashState))) error {
 		err := p.Flasher.WriteCard(ctx, target, g.Settings)
 		if err != nil {
 			q.Logger.Warn("cannot write gift image to card", "onto", target.Path, "err", err)

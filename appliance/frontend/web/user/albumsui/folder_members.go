@@ -9,9 +9,8 @@ import (
 type folderMembersBody struct {
 	membersBody
 	Members []avatar
-	// IsOwnShare is true if the folder lies among the user's own files. IsShare is true for its
-	// members too.
-	IsOwnShare, IsShare bool
+	// IsOwnShare is true if the folder lies among the user's own files.
+	IsOwnShare bool
 	// Levels explains the levels that members can have.
 	Levels []permissionOption
 }
@@ -19,7 +18,7 @@ type folderMembersBody struct {
 // renderFolderMembersPage lists the members of a shared folder. A user who manages it can change
 // the level of each, or remove them.
 func (a *albumRequest) renderFolderMembersPage(f *page.Form, common membersBody) error {
-	b := folderMembersBody{membersBody: common, IsShare: a.Share != nil, IsOwnShare: filesui.IsOwnShare(a.Request, &a.Album), Levels: a.levelOptions(a.Album, levelNone)}
+	b := folderMembersBody{membersBody: common, IsOwnShare: filesui.IsOwnShare(a.Request, &a.Album), Levels: a.levelOptions(a.Album, levelNone)}
 	users, err := a.albums.Users()
 	if err != nil {
 		return err

@@ -39,7 +39,7 @@ func (or *organizerRequest) handleCreateEvent(form *page.Form) error {
 	}
 	c, err := or.ensureCalendar(form.Values["calendar"])
 	if err == nil {
-		err = or.Organizer.CreateEvent(or.R.Context(), c.Files, c, newEventUID(form), f, opt)
+		err = or.Organizer.CreateEvent(or.R.Context(), c, newEventUID(form), f, opt)
 	}
 	if err != nil {
 		form.Error = or.ErrorMessage(err)
