@@ -1,10 +1,8 @@
 package raftnode
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"redhen/board/clock"
@@ -14,7 +12,6 @@ import (
 	"redhen/raftnode/fsm/confstate"
 	"redhen/raftnode/fsm/placement"
 	"redhen/raftnode/maintenance/scrub"
-	"redhen/raftnode/network/watermark"
 	"redhen/raftnode/replica/recovery"
 	"redhen/raftnode/storage/chunk"
 	"redhen/raftnode/storage/kv"
@@ -224,20 +221,6 @@ func (n *Node) Partitioned() bool {
 func (n *Node) HasQuorumWithout(box ident.BoxID) bool {
 	rep := n.core.replicas.get(ident.CircleShard)
 	return rep != nil && rep.failure() == nil && rep.Membership().IsMajority(rep.onlineMembersExcept(box))
-}
-
-// DiskRollbacks returns, sorted by shard, the local replicas whose disk has lost committed entries,
-// as far as the other boxes have reported since startup. A replica stays in the list after it has
-// caught up. It leaves the list only when it gets a new replica ID, because the loss concerns only
-// entries that it acknowledged under its old ID.
-func (n *Node) DiskRollbacks() (list []watermark.DetectedRollback) {
-	for shard, rep := range n.core.replicas.all() {
-		if f, ok := n.core.watermarkTracker.RollbackOf(shard, rep.ID); ok {
-			list = append(list, f)
-		}
-	}
-	slices.SortFunc(list, func(a, b watermark.DetectedRollback) int { return cmp.Compare(a.Shard, b.Shard) })
-	return list
 }
 
 // FilesWithMissingChunks returns, by space, the paths of the files whose newest version is known to have

@@ -1,11 +1,13 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"redhen/provision/atomicfile"
@@ -17,6 +19,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/fsm/entry"
 	"redhen/raftnode/network/peer"
+	"redhen/raftnode/network/watermark"
 	"redhen/raftnode/replica/recovery"
 	"redhen/raftnode/replica/replicadir"
 	"redhen/raftnode/storage/chunk"
@@ -218,4 +221,18 @@ func (n *Node) runStepsThenHang(ctx context.Context, rep *replica, all []func() 
 			return nil
 		}})
 	})
+}
+
+// DiskRollbacks returns, sorted by shard, the local replicas whose disk has lost committed entries,
+// as far as the other boxes have reported since startup. A replica stays in the list after it has
+// caught up. It leaves the list only when it gets a new replica ID, because the loss concerns only
+// entries that it acknowledged under its old ID.
+func (n *Node) DiskRollbacks() (list []watermark.DetectedRollback) {
+	for shard, rep := range n.core.replicas.all() {
+		if f, ok := n.core.watermarkTracker.RollbackOf(shard, rep.ID); ok {
+			list = append(list, f)
+		}
+	}
+	slices.SortFunc(list, func(a, b watermark.DetectedRollback) int { return cmp.Compare(a.Shard, b.Shard) })
+	return list
 }

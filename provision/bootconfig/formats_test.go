@@ -257,13 +257,13 @@ func TestParseWifiAndResetText(t *testing.T) {
 		{"password: password", nil, true},
 		{"# only\n", nil, true},
 	} {
-		s, problems := ParseWifiText([]byte(c.in))
+		s, problems := parseWifiText([]byte(c.in))
 		if diff := cmp.Diff(c.want, s.WifiNetworks); diff != "" || (len(problems) > 0) != c.lost {
 			t.Errorf("%q: %s %v", c.in, diff, problems)
 		}
 	}
 	for in, want := range map[string]Secret{"": "", "please": "", "password: long enough": "long enough", "password: short": ""} {
-		if s, _ := ParseResetText([]byte(in)); !s.PasswordReset.Requested || s.PasswordReset.NewPassword != want {
+		if s, _ := parseResetText([]byte(in)); !s.PasswordReset.Requested || s.PasswordReset.NewPassword != want {
 			t.Errorf("%q: got %v", in, s.PasswordReset.NewPassword == want)
 		}
 	}
@@ -274,7 +274,7 @@ func TestParseWifiText_HandlesWindowsEncodings(t *testing.T) {
 		"\xef\xbb\xbfUp\r\npassword\r\n", "\xff\xfeU\x00p\x00\n\x00p\x00a\x00s\x00s\x00w\x00o\x00r\x00d\x00", "\xfe\xff\x00U\x00p\x00\n\x00p\x00a\x00s\x00s\x00w\x00o\x00r\x00d",
 		"Up\npassword\n\x00\x00\x00",
 	} {
-		if s, problems := ParseWifiText([]byte(in)); len(s.WifiNetworks) != 1 || s.WifiNetworks[0] != (WifiNetwork{SSID: "Up", Passphrase: "password"}) {
+		if s, problems := parseWifiText([]byte(in)); len(s.WifiNetworks) != 1 || s.WifiNetworks[0] != (WifiNetwork{SSID: "Up", Passphrase: "password"}) {
 			t.Errorf("%q: %v %v", in, s, problems)
 		}
 	}
@@ -320,4 +320,15 @@ func parsePathologicalInputs(t testing.TB) {
 	if s, problems := ParseRedhenTOML([]byte(ruler)); s.HouseName != "Mill" || len(problems) != 0 {
 		t.Errorf("a ruler: %v, %v", s, problems)
 	}
+}
+
+// parseWifiText parses a hand-written redhen-wifi.txt.
+func parseWifiText(content []byte) (Settings, []Problem) {
+	return parseWith(wifiFileName, content, readWifiText)
+}
+
+// parseResetText parses a redhen-reset.txt. The existence of the file requests a password reset, so
+// the file may be empty.
+func parseResetText(content []byte) (Settings, []Problem) {
+	return parseWith(passwordResetFileName, content, readResetText)
 }

@@ -110,7 +110,7 @@ func TestParseWifiText_HandlesHandwrittenVariants(t *testing.T) {
 		"“Attic”\n\"correct horse\"", "Attic\nPassword: correct horse", "Name：Attic\nPassword：correct horse",
 		"WLAN-Name (SSID): Attic\nWLAN-Schlüssel: correct horse", "[[wifi]]\nssid = \"Attic\"\npassword = \"correct horse\"",
 	} {
-		if got, problems := ParseWifiText([]byte(in)); !slices.Equal(got.WifiNetworks, atticSettings().WifiNetworks) || len(problems) > 0 {
+		if got, problems := parseWifiText([]byte(in)); !slices.Equal(got.WifiNetworks, atticSettings().WifiNetworks) || len(problems) > 0 {
 			t.Errorf("%q: got\n%s%v", in, EncodeTOML(got), problems)
 		}
 	}
@@ -119,11 +119,11 @@ func TestParseWifiText_HandlesHandwrittenVariants(t *testing.T) {
 		"Nom: Attic\nMot de passe: correct horse", "name: Attic, key: 12345678", "password: short\nname: Attic",
 		"WIFI:T:WPA;S:Attic;P:12345678;;", "name: Attic\npassword: correct horse # new", "Attic\ncorre\xe8t horse",
 	} {
-		if got, problems := ParseWifiText([]byte(in)); len(got.WifiNetworks) > 0 || len(problems) == 0 {
+		if got, problems := parseWifiText([]byte(in)); len(got.WifiNetworks) > 0 || len(problems) == 0 {
 			t.Errorf("%q is guessed at:\n%s", in, EncodeTOML(got))
 		}
 	}
-	if got, _ := ParseWifiText([]byte("name: Attic\npassword: \"#1 # horse\"\ncountry: uk")); !slices.Equal(got.WifiNetworks, []WifiNetwork{{SSID: "Attic", Passphrase: "#1 # horse", Country: "GB"}}) {
+	if got, _ := parseWifiText([]byte("name: Attic\npassword: \"#1 # horse\"\ncountry: uk")); !slices.Equal(got.WifiNetworks, []WifiNetwork{{SSID: "Attic", Passphrase: "#1 # horse", Country: "GB"}}) {
 		t.Errorf("got\n%s", EncodeTOML(got))
 	}
 }

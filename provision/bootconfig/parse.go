@@ -47,17 +47,6 @@ func Parse(name string, content []byte) (Settings, []Problem) {
 	return parseWith(name, content, func(b []byte, p *problemList) Settings { return parseImportedSettings(b, p).Settings })
 }
 
-// ParseWifiText parses a hand-written redhen-wifi.txt.
-func ParseWifiText(content []byte) (Settings, []Problem) {
-	return parseWith(wifiFileName, content, readWifiText)
-}
-
-// ParseResetText parses a redhen-reset.txt. The existence of the file requests a password reset, so
-// the file may be empty.
-func ParseResetText(content []byte) (Settings, []Problem) {
-	return parseWith(passwordResetFileName, content, readResetText)
-}
-
 func parseWith(file string, content []byte, read func([]byte, *problemList) Settings) (Settings, []Problem) {
 	p := &problemList{fileName: file}
 	text, ok := normalizeText(content, p)

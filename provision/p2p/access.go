@@ -268,12 +268,6 @@ func (a *accessPolicy) isPublicRelay(b ident.BoxID) bool {
 	return a.publicRelays[b]
 }
 
-func (a *accessPolicy) addPublicRelay(b ident.BoxID) {
-	a.mu.Lock()
-	a.publicRelays[b] = true
-	a.mu.Unlock()
-}
-
 // setPublicRelays replaces the set of public DHT peers that are in use as relays.
 func (a *accessPolicy) setPublicRelays(set map[ident.BoxID]bool) {
 	if set == nil {

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	ma "github.com/multiformats/go-multiaddr"
+
+	"redhen/provision/ident"
 )
 
 // TestDHTFallback_DialsOnlyPublicAddresses checks that an address from the DHT is dialled only if
@@ -41,4 +43,10 @@ func TestAccessPolicy_PublicRelayMayOnlyConnect(t *testing.T) {
 	if g.canStayConnected("stranger") {
 		t.Error("it stays after it was given back")
 	}
+}
+
+func (a *accessPolicy) addPublicRelay(b ident.BoxID) {
+	a.mu.Lock()
+	a.publicRelays[b] = true
+	a.mu.Unlock()
 }

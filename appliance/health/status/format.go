@@ -8,10 +8,6 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// FormatRelativeTime formats a time relative to now in English; see
-// [i18n.Translator.FormatRelativeTime].
-func FormatRelativeTime(t, now time.Time) string { return i18n.English().FormatRelativeTime(t, now) }
-
 // FormatBytes formats a byte count in English, such as "4.2 GB".
 func FormatBytes(n int64) string { return i18n.English().FormatBytes(n) }
 

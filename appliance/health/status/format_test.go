@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/i18n"
 	"redhen/raftnode/maintenance/scrub"
 )
 
@@ -15,7 +16,7 @@ func TestFormatRelativeTime(t *testing.T) {
 		{testNoon, "12:00"}, {testNoon.Add(-12 * time.Hour), "00:00"}, {testNoon.Add(-13 * time.Hour), "yesterday 23:00"},
 		{testNoon.AddDate(0, 0, -2), "Tuesday 12:00"}, {testNoon.AddDate(0, 0, -20), "23 Oct"}, {testNoon.AddDate(-1, 0, 0), "12 Nov 2025"},
 	} {
-		if got := FormatRelativeTime(tc.t, testNoon); got != tc.want {
+		if got := i18n.English().FormatRelativeTime(tc.t, testNoon); got != tc.want {
 			t.Errorf("%v: %q, want %q", tc.t, got, tc.want)
 		}
 	}

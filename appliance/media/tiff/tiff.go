@@ -159,13 +159,3 @@ func (r Reader) ReadInts(offset, size, width int64) (list []int64) {
 	}
 	return list
 }
-
-// NewBytesReadFunc returns a function for [Reader.Read] that reads from data.
-func NewBytesReadFunc(data []byte) func(at, n int64) []byte {
-	return func(at, n int64) []byte {
-		if at < 0 || n < 0 || at > int64(len(data))-n {
-			return nil
-		}
-		return data[at : at+n]
-	}
-}

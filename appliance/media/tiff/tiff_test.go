@@ -14,7 +14,7 @@ func FuzzReadIFD(f *testing.F) {
 			return
 		}
 		for _, order := range []binary.ByteOrder{binary.BigEndian, binary.LittleEndian} {
-			r := Reader{Read: NewBytesReadFunc(data), ByteOrder: order, MaxEntries: 4}
+			r := Reader{Read: newBytesReadFunc(data), ByteOrder: order, MaxEntries: 4}
 			d := r.ReadIFD(r.FirstIFDOffset(data))
 			if len(d.Entries) > r.MaxEntries || d.IsComplete && d.HasTooManyEntries {
 				t.Fatalf("got %+v", d)
@@ -28,4 +28,14 @@ func FuzzReadIFD(f *testing.F) {
 			}
 		}
 	})
+}
+
+// newBytesReadFunc returns a function for [Reader.Read] that reads from data.
+func newBytesReadFunc(data []byte) func(at, n int64) []byte {
+	return func(at, n int64) []byte {
+		if at < 0 || n < 0 || at > int64(len(data))-n {
+			return nil
+		}
+		return data[at : at+n]
+	}
 }

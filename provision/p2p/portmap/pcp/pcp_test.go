@@ -166,3 +166,13 @@ func FuzzAnswer(f *testing.F) {
 		}
 	})
 }
+
+// encodeResponse encodes m as a MAP response (RFC 6887, 7.2 and 11.1).
+func (m mapMessage) encodeResponse() []byte {
+	b := make([]byte, mapMessageSize)
+	b[0], b[1], b[3] = pcpVersion, opcodeMap|responseBit, byte(m.resultCode)
+	binary.BigEndian.PutUint32(b[4:], uint32(m.lifetime/time.Second))
+	binary.BigEndian.PutUint32(b[8:], m.epochSeconds)
+	m.encodePayload(b)
+	return b
+}
