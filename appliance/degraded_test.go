@@ -179,7 +179,7 @@ func TestDegraded_WithoutKey(t *testing.T) {
 	dir, id := newUsedStateDir(t)
 	removeFiles(t, dir, statedir.KeyFile)
 	b := startBox(t, dir)
-	if now := b.BoxInfo(); now.ID != id || !now.IsClaimed || b.ArchiveAndReset() == nil || api.ResetBox.Run(t.Context(), api.NewClient(dir), api.None{}) == nil {
+	if now := b.BoxInfo(); now.ID != id || !now.IsClaimed || b.archiveAndReset(b.DegradedReason()) == nil || api.ResetBox.Run(t.Context(), api.NewClient(dir), api.None{}) == nil {
 		t.Fatalf("not healed, or it begins anew all the same: %+v", now)
 	}
 	waitUntil(t, "the diary tells", func() bool {

@@ -55,11 +55,6 @@ func (m *machine) waitForReset(ctx context.Context) error {
 // errResetNotNeeded means that the box has no problem that a reset would fix.
 var errResetNotNeeded = errors.New("the box does not need a reset")
 
-// ArchiveAndReset orders a degraded box to move everything that it has from its circle into an
-// archive directory. Run then returns [raftnode.ErrRestartRequired], and the next start brings up
-// an unclaimed box.
-func (a *Appliance) ArchiveAndReset() error { return a.archiveAndReset(a.DegradedReason()) }
-
 // archiveAndReset requests a reset that moves the box's circle data into an archive directory
 // instead of deleting it. The argument reason says why the box is degraded. If a reset would not
 // fix that, the error is errResetNotNeeded.
