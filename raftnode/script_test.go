@@ -22,7 +22,7 @@ func TestScripts(t *testing.T) {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
 			cryptotest.SetGlobalRandom(t, 1)
 			synctest.Test(t, func(t *testing.T) {
-				raftnodetest.RunScript(t, file, raftnodetest.Config{Seed: 1, Logger: testLogger()}, os.Getenv("REDHEN_REWRITE") != "")
+				runScript(t, file, raftnodetest.Config{Seed: 1, Logger: testLogger()}, os.Getenv("REDHEN_REWRITE") != "")
 			})
 		})
 	}

@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/http"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -177,20 +176,6 @@ var peerGuestAddr = netip.MustParseAddrPort("10.0.2.100:4717")
 
 const peerProxyModeArg = "calls-friend"
 
-// proxyStdio connects standard input and output to the TCP address addr until either side closes.
-func proxyStdio(addr string) {
-	c, err := net.Dial("tcp4", addr)
-	if err != nil {
-		return // the machine sees a closed connection
-	}
-	defer c.Close()
-	go func() { // exits with the process
-		io.Copy(c, os.Stdin)
-		c.(*net.TCPConn).CloseWrite()
-	}()
-	io.Copy(os.Stdout, c)
-}
-
 // QEMUClockArgs returns the QEMU arguments that configure the clock of an emulated PC. On a busy host,
 // where a process gets only part of a CPU, they make the guest clock advance by 2 ns per executed
 // instruction, as on a small board. Such a guest is slow, but its timeouts do not expire while it
@@ -352,64 +337,11 @@ func (m *Machine) ConsoleTail(n int) string {
 	return strings.Join(lines[max(0, len(lines)-n):], "\n")
 }
 
-// URL returns the base URL of the machine's web pages, without a trailing slash.
-func (m *Machine) URL() string { return fmt.Sprintf("http://127.0.0.1:%d", m.hostHTTPPort) }
-
 // CutPower simulates a power cut by killing QEMU. Data that the guest had already handed to its
 // disk is preserved.
 func (m *Machine) CutPower() {
 	m.cmd.Process.Kill() // fails if QEMU has already exited
 	<-m.exited
-}
-
-// pollInterval is the delay between two checks of a machine that is starting.
-const pollInterval = 200 * time.Millisecond
-
-// WaitUntil polls cond until it returns true. It returns an error if the machine exits or ctx is
-// done first.
-func (m *Machine) WaitUntil(ctx context.Context, cond func() bool) error {
-	for {
-		if cond() {
-			return nil
-		}
-		select {
-		case <-m.exited:
-			return errors.New("the machine exited")
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(pollInterval):
-		}
-	}
-}
-
-// GetPage fetches a web page from the machine. It returns false unless the machine responds with
-// status 200.
-func (m *Machine) GetPage(ctx context.Context, path string) (string, bool) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, m.URL()+path, nil)
-	if err != nil {
-		return "", false
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return "", false
-	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
-	return string(b), err == nil && resp.StatusCode == http.StatusOK
-}
-
-// WaitForPage waits until the page at path contains text.
-func (m *Machine) WaitForPage(ctx context.Context, path, text string) error {
-	err := m.WaitUntil(ctx, func() bool {
-		page, ok := m.GetPage(ctx, path)
-		return ok && strings.Contains(page, text)
-	})
-	if err != nil {
-		return fmt.Errorf("wait for %s to show %q: %w", path, text, err)
-	}
-	return nil
 }
 
 // WriteCardImage makes a sparse copy of the disk image file image at the path to. It extends the
@@ -445,3 +377,5 @@ func WriteCardImage(image, to string, size int64) error {
 		}
 	}
 }
+
+func (m *Machine) monitorSocketPath() string { return filepath.Join(m.Dir, "monitor") }

@@ -9,6 +9,9 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"redhen/provision/ident"
+	"redhen/raftnode"
 )
 
 // LogRecorder collects the log records of all boxes in a circle. It records debug messages only if
@@ -114,3 +117,36 @@ func (h *recordingLogHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 
 // WithGroup implements slog.Handler. It ignores the group, because the boxes do not use groups.
 func (h *recordingLogHandler) WithGroup(string) slog.Handler { return h }
+
+// FormatShardStatus formats a shard's status as one line. The line does not depend on which box is
+// the leader.
+func (c *Circle) FormatShardStatus(sh raftnode.ShardStatus) string {
+	var voters, learners []string
+	for _, m := range sh.Members {
+		if m.IsVoter {
+			voters = append(voters, c.BoxName(m.Box))
+		} else {
+			learners = append(learners, c.BoxName(m.Box))
+		}
+	}
+	slices.Sort(voters)
+	slices.Sort(learners)
+	name := "space"
+	if sh.Shard == ident.CircleShard {
+		name = "circle"
+	}
+	parts := []string{fmt.Sprintf("%s: voters %s", name, strings.Join(voters, " "))}
+	add := func(yes bool, format string, args ...any) {
+		if yes {
+			parts = append(parts, fmt.Sprintf(format, args...))
+		}
+	}
+	add(len(learners) > 0, "learners %s", strings.Join(learners, " "))
+	add(sh.Partitioned, "apart")
+	add(sh.HasMissingChunks, "owes chunks")
+	add(sh.PendingWriteCount > 0, "%d on their way", sh.PendingWriteCount)
+	add(sh.FailureReason != "", "stopped: %s", sh.FailureReason)
+	add(sh.HousekeepingError != "", "trouble: %s", sh.HousekeepingError)
+	add(sh.RepairCount > 0, "mended %d", sh.RepairCount)
+	return strings.Join(parts, ", ")
+}

@@ -147,12 +147,12 @@ func (c *Circle) RunningBoxes() []*Box {
 // AddBox starts a new box. The first box creates the circle. Each later box is admitted by the
 // first box that is up.
 func (c *Circle) AddBox(ctx context.Context, name, house string) (*Box, error) {
-	return c.AddBoxVia(ctx, c.anyRunningBox(), name, house)
+	return c.AddBoxVia(ctx, c.AnyRunningBox(), name, house)
 }
 
 // AddSecondBox starts a new box with the keeper and the house of first.
 func (c *Circle) AddSecondBox(ctx context.Context, name string, first *Box) (*Box, error) {
-	inviter := c.anyRunningBox()
+	inviter := c.AnyRunningBox()
 	b, err := c.StartBoxFromDisk(name, first.HouseName)
 	if err != nil {
 		return nil, err
@@ -189,9 +189,9 @@ func (c *Circle) boxIDs() (ids []ident.BoxID) {
 	return ids
 }
 
-// anyRunningBox returns a running box, or nil if there is none. It prefers a box that knows that it
+// AnyRunningBox returns a running box, or nil if there is none. It prefers a box that knows that it
 // is a member of the circle. A box that was admitted a moment ago does not know this yet.
-func (c *Circle) anyRunningBox() *Box {
+func (c *Circle) AnyRunningBox() *Box {
 	up := c.RunningBoxes()
 	i := slices.IndexFunc(up, func(b *Box) (member bool) {
 		_ = b.Node.ViewCircleState(func(v circlestate.View) error { // a box without a circle is not a member

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/feature/importer/importertest"
 	"redhen/provision/statedir"
 	"redhen/provision/testtier"
 )
@@ -21,7 +20,7 @@ import (
 func BenchmarkImportMemory(t *testing.B) {
 	const photos = 2000
 	dir := t.TempDir()
-	importertest.WriteHEICPhotos(t, dir, photos, min(40, photos), 4032, 3024)
+	writeHEICPhotos(t, dir, photos, min(40, photos), 4032, 3024)
 	c := newCircle(t, 1)
 	idle, begun, ended := processTreeRSS(c.boxes[0].PID()), time.Now(), make(chan string, 1)
 	go func() {

@@ -1,4 +1,4 @@
-package raftnodetest
+package raftnode_test
 
 import (
 	"context"
@@ -12,16 +12,16 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/sleep"
 	"redhen/provision/statedir"
-	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/raftnodetest"
 )
 
 // namedBoxes returns the boxes that a command lists by name, or every box for "all".
-func (s *scriptRunner) namedBoxes(l scriptCommand) []*Box {
+func (s *scriptRunner) namedBoxes(l scriptCommand) []*raftnodetest.Box {
 	if l.arg(0) == "all" {
 		return s.circle.AllBoxes()
 	}
-	var boxes []*Box
+	var boxes []*raftnodetest.Box
 	for _, name := range l.words[1:] {
 		boxes = append(boxes, s.circle.Box(name))
 	}
@@ -125,7 +125,7 @@ func (s *scriptRunner) cmdWaitForCompaction(ctx context.Context, l scriptCommand
 func (s *scriptRunner) cmdPrintWhetherSnapshotSent(_ context.Context, l scriptCommand) error {
 	sent := 0
 	for _, logLine := range s.circle.Logs.Find("", "sending snapshot") {
-		if strings.Contains(logLine.Attrs, fmt.Sprintf("shard=%s ", SpaceID(l.arg(0)))) {
+		if strings.Contains(logLine.Attrs, fmt.Sprintf("shard=%s ", raftnodetest.SpaceID(l.arg(0)))) {
 			sent++
 		}
 	}
@@ -140,7 +140,7 @@ func (s *scriptRunner) cmdPrintWhetherSnapshotSent(_ context.Context, l scriptCo
 // cmdStartWriteLoad starts writing small files one after another in the background. It continues until
 // the load-end command or, if count is given, until that many files are written.
 func (s *scriptRunner) cmdStartWriteLoad(ctx context.Context, l scriptCommand) error {
-	name, b, space := l.arg(0), s.circle.Box(l.arg(1)), SpaceID(l.arg(2))
+	name, b, space := l.arg(0), s.circle.Box(l.arg(1)), raftnodetest.SpaceID(l.arg(2))
 	interval, err := time.ParseDuration(l.opts["every"])
 	if err != nil {
 		return err
@@ -216,7 +216,7 @@ func (s *scriptRunner) cmdWait(ctx context.Context, l scriptCommand) error {
 		time.Sleep(d) // simulated time
 		return nil
 	}
-	space := SpaceID(l.arg(1))
+	space := raftnodetest.SpaceID(l.arg(1))
 	if l.arg(1) == "circle" {
 		space = ident.CircleShard
 	}
@@ -239,7 +239,7 @@ func (s *scriptRunner) cmdWait(ctx context.Context, l scriptCommand) error {
 		// BOX: the box has no diverged copy of a replica's state (a branch) whose changes still
 		// have to be merged back.
 		"branches": func() (bool, error) {
-			left, err := filepath.Glob(filepath.Join(s.circle.Box(l.arg(1)).dir, statedir.ShardsDir, "*"+statedir.SuffixBranch))
+			left, err := filepath.Glob(filepath.Join(s.circle.Box(l.arg(1)).Dir(), statedir.ShardsDir, "*"+statedir.SuffixBranch))
 			return len(left) == 0, err
 		},
 		// SPACE BOX…: one of these boxes is the leader, and all of them know it. Other boxes are
@@ -276,37 +276,4 @@ func (s *scriptRunner) cmdStatus(ctx context.Context, l scriptCommand) error {
 		s.printLine("%s", s.circle.FormatShardStatus(sh))
 	}
 	return nil
-}
-
-// FormatShardStatus formats a shard's status as one line. The line does not depend on which box is
-// the leader.
-func (c *Circle) FormatShardStatus(sh raftnode.ShardStatus) string {
-	var voters, learners []string
-	for _, m := range sh.Members {
-		if m.IsVoter {
-			voters = append(voters, c.BoxName(m.Box))
-		} else {
-			learners = append(learners, c.BoxName(m.Box))
-		}
-	}
-	slices.Sort(voters)
-	slices.Sort(learners)
-	name := "space"
-	if sh.Shard == ident.CircleShard {
-		name = "circle"
-	}
-	parts := []string{fmt.Sprintf("%s: voters %s", name, strings.Join(voters, " "))}
-	add := func(yes bool, format string, args ...any) {
-		if yes {
-			parts = append(parts, fmt.Sprintf(format, args...))
-		}
-	}
-	add(len(learners) > 0, "learners %s", strings.Join(learners, " "))
-	add(sh.Partitioned, "apart")
-	add(sh.HasMissingChunks, "owes chunks")
-	add(sh.PendingWriteCount > 0, "%d on their way", sh.PendingWriteCount)
-	add(sh.FailureReason != "", "stopped: %s", sh.FailureReason)
-	add(sh.HousekeepingError != "", "trouble: %s", sh.HousekeepingError)
-	add(sh.RepairCount > 0, "mended %d", sh.RepairCount)
-	return strings.Join(parts, ", ")
 }

@@ -1,4 +1,4 @@
-package raftnodetest
+package raftnode_test
 
 import (
 	"bytes"
@@ -16,18 +16,19 @@ import (
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/network/transport/transporttest"
+	"redhen/raftnode/raftnodetest"
 )
 
-// RunScript runs a test script. A script consists of blocks. Each block has commands, a line
+// runScript runs a test script. A script consists of blocks. Each block has commands, a line
 // "----", and the expected output of the commands, and ends with an empty line. The first block may
 // configure the circle:
 //
 //	circle keep=8 cut=16 latency=20ms
 //
-// If rewrite is true, RunScript writes the actual output to the file instead of comparing it.
-// RunScript must be called in a synctest bubble. scriptRunner.commands lists the available
+// If rewrite is true, runScript writes the actual output to the file instead of comparing it.
+// runScript must be called in a synctest bubble. scriptRunner.commands lists the available
 // commands.
-func RunScript(t *testing.T, file string, cfg Config, rewrite bool) {
+func runScript(t *testing.T, file string, cfg raftnodetest.Config, rewrite bool) {
 	t.Helper()
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -87,8 +88,8 @@ func parseScript(source string) []scriptBlock {
 // scriptRunner holds the state of one run of a script.
 type scriptRunner struct {
 	t          *testing.T
-	cfg        Config
-	circle     *Circle
+	cfg        raftnodetest.Config
+	circle     *raftnodetest.Circle
 	out        strings.Builder
 	writeLoads map[string]*backgroundWriteLoad
 }
@@ -189,7 +190,7 @@ func (s *scriptRunner) createCircle(l scriptCommand) error {
 			s.cfg.SecondVoterDelay = d
 		}
 	}
-	s.circle, s.writeLoads = New(s.t, s.cfg), map[string]*backgroundWriteLoad{}
+	s.circle, s.writeLoads = raftnodetest.New(s.t, s.cfg), map[string]*backgroundWriteLoad{}
 	latency, _ := time.ParseDuration(l.opts["latency"])
 	s.circle.Network.SetDefaultLink(transporttest.LinkConfig{Latency: latency, Jitter: latency / 4})
 	return nil
@@ -237,7 +238,7 @@ func (s *scriptRunner) cmdAddBox(ctx context.Context, l scriptCommand) error {
 }
 
 func (s *scriptRunner) cmdCreateSpace(ctx context.Context, l scriptCommand) error {
-	at := s.circle.anyRunningBox()
+	at := s.circle.AnyRunningBox()
 	if l.opts["at"] != "" {
 		at = s.circle.Box(l.opts["at"])
 	}
@@ -246,7 +247,7 @@ func (s *scriptRunner) cmdCreateSpace(ctx context.Context, l scriptCommand) erro
 }
 
 // boxAndSpace returns the box and the space that the first two arguments of a command name.
-func (s *scriptRunner) boxAndSpace(l scriptCommand) (*Box, ident.ShardID) {
+func (s *scriptRunner) boxAndSpace(l scriptCommand) (*raftnodetest.Box, ident.ShardID) {
 	b := s.circle.Box(l.arg(0))
 	if b.Node == nil {
 		s.t.Fatalf("%v: box %s is down", l.words, b.Name)
@@ -254,7 +255,7 @@ func (s *scriptRunner) boxAndSpace(l scriptCommand) (*Box, ident.ShardID) {
 	if l.arg(1) == "circle" {
 		return b, ident.CircleShard
 	}
-	return b, SpaceID(l.arg(1))
+	return b, raftnodetest.SpaceID(l.arg(1))
 }
 
 // printWriteResult prints the result of a write.

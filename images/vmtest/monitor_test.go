@@ -1,3 +1,5 @@
+//go:build e2e
+
 package vmtest
 
 import (
@@ -13,8 +15,6 @@ import (
 
 // monitorTimeout is the time limit for one QEMU monitor command.
 const monitorTimeout = 30 * time.Second
-
-func (m *Machine) monitorSocketPath() string { return filepath.Join(m.Dir, "monitor") }
 
 // RunMonitorCommand sends one command to the QEMU monitor and returns the output. It waits for the
 // monitor, which becomes available a moment after the machine has started.

@@ -1,4 +1,6 @@
-package importertest
+//go:build night
+
+package clients
 
 import (
 	"encoding/binary"
@@ -14,9 +16,9 @@ import (
 	"redhen/provision/testtier"
 )
 
-// WriteHEICPhotos writes n HEIC photos into dir. They are based on the given number of distinct
+// writeHEICPhotos writes n HEIC photos into dir. They are based on the given number of distinct
 // images, which libheif's heif-enc encodes. No two files have the same bytes.
-func WriteHEICPhotos(t testing.TB, dir string, n, distinct, width, height int) {
+func writeHEICPhotos(t testing.TB, dir string, n, distinct, width, height int) {
 	t.Helper()
 	testtier.RequireTool(t, "heif-enc")
 	for first := range distinct {
