@@ -23,14 +23,23 @@ const (
 	maxEventStreamAge = 10 * time.Minute
 )
 
-// ServeLiveFragment serves a page fragment that updates automatically. render returns the fragment
-// and a channel, which may be nil, that is closed at the next change.
+// ServeLiveFragment serves a fragment that updates automatically. The names are those of
+// [Request.RenderFragment]. load returns the fragment's data, or nil for an empty fragment, and a
+// channel, which may be nil, that is closed at the next change.
 //
 // A request that accepts HTML gets the fragment once. The pages' script polls this way instead of
 // keeping a stream open, because a browser has only six connections to a box for all its tabs
 // together, and open streams would block a seventh tab. Any other client receives the fragment as a
 // server-sent event whenever it changes.
-func (request *Request) ServeLiveFragment(render func() (string, <-chan struct{}, error)) error {
+func (request *Request) ServeLiveFragment(page, part string, load func() (any, <-chan struct{}, error)) error {
+	render := func() (string, <-chan struct{}, error) {
+		body, changed, err := load()
+		if err != nil || body == nil {
+			return "", nil, err
+		}
+		html, err := request.RenderFragment(page, part, body)
+		return html, changed, err
+	}
 	if request.isScriptPoll() {
 		return request.serveFragmentOnce(render)
 	}

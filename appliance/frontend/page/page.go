@@ -354,7 +354,7 @@ func (request *Request) locateFormErrors(name string, p *Page) error {
 	return nil
 }
 
-// RenderFragment renders a fragment of a page, for use with ServeLiveFragment.
+// RenderFragment renders the template part of the page with the given name.
 func (request *Request) RenderFragment(name, part string, data any) (string, error) {
 	var b bytes.Buffer
 	err := request.executeTemplate(&b, name, part, data)

@@ -47,13 +47,9 @@ func (q *request) handleCirclePage() error {
 }
 
 func (q *request) handleLiveCircle() error {
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return q.ServeLiveFragment("circle", "live", func() (any, <-chan struct{}, error) {
 		body, err := q.loadCircleBody()
-		if err != nil {
-			return "", nil, err
-		}
-		html, err := q.RenderFragment("circle", "live", body)
-		return html, nil, err
+		return body, nil, err
 	})
 }
 

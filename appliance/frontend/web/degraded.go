@@ -79,9 +79,8 @@ func (s *DegradedServer) Handler(reason degraded.Reason) http.Handler {
 	})
 	handle("POST /unlock", func(q *page.Request) error { return s.handleUnlock(q, reason) })
 	handle("GET /live/encrypting", func(q *page.Request) error {
-		return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
-			html, err := q.RenderFragment("stuck", "progress", reason.Percent)
-			return html, nil, err
+		return q.ServeLiveFragment("stuck", "progress", func() (any, <-chan struct{}, error) {
+			return reason.Percent, nil, nil
 		})
 	})
 	handle("/v1/", func(q *page.Request) error { return writeAPIError(q, reason) })

@@ -81,13 +81,12 @@ func (q *request) handleLiveSetup() error {
 	if q.cfg.Circle.IsClaimed() && q.RedirectScriptPoll("/") {
 		return nil
 	}
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return q.ServeLiveFragment("hello", "live", func() (any, <-chan struct{}, error) {
 		var change <-chan struct{}
 		if q.cfg.FirstBoot != nil {
 			change = q.cfg.FirstBoot.Changed()
 		}
-		html, err := q.RenderFragment("hello", "live", q.newSetupBody())
-		return html, change, err
+		return q.newSetupBody(), change, nil
 	})
 }
 

@@ -151,16 +151,14 @@ func (q *request) renderHome(photos *photosui.PhotoSummary) error {
 
 // handleLiveHomeStatus serves live updates of the status part of the home page.
 func (q *request) handleLiveHomeStatus() error {
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
-		html, err := q.RenderFragment("home", "live", q.loadHomeStatus())
-		return html, nil, err
+	return q.ServeLiveFragment("home", "live", func() (any, <-chan struct{}, error) {
+		return q.loadHomeStatus(), nil, nil
 	})
 }
 
 // handleLiveHomeContent serves live updates of the content part of the home page.
 func (q *request) handleLiveHomeContent() error {
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
-		html, err := q.RenderFragment("home", "things", q.loadHomeContent(nil, homeLiveContentTimeout))
-		return html, nil, err
+	return q.ServeLiveFragment("home", "things", func() (any, <-chan struct{}, error) {
+		return q.loadHomeContent(nil, homeLiveContentTimeout), nil, nil
 	})
 }

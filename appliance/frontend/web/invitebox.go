@@ -169,13 +169,9 @@ func (q *request) handleTicketPage() error {
 
 // handleLiveJoinRequests serves live updates of the list of boxes that are waiting for approval.
 func (q *request) handleLiveJoinRequests() error {
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return q.ServeLiveFragment("ticket", "waiting", func() (any, <-chan struct{}, error) {
 		waiting, err := q.loadInvites(q.R.FormValue("ticket"))
-		if err != nil {
-			return "", nil, err
-		}
-		html, err := q.RenderFragment("ticket", "waiting", waiting)
-		return html, nil, err
+		return waiting, nil, err
 	})
 }
 

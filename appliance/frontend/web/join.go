@@ -293,9 +293,8 @@ func (q *request) handleLiveJoinProgress() error {
 	if b, _ := q.joinProgress(); (b.IsDone || b.HasFailed || !b.HasStarted) && q.RedirectScriptPoll("/joining"+autoLoginQuery(b.AutoLoginCode)) {
 		return nil
 	}
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return q.ServeLiveFragment("joining", "live", func() (any, <-chan struct{}, error) {
 		b, change := q.joinProgress()
-		html, err := q.RenderFragment("joining", "live", b)
-		return html, change, err
+		return b, change, nil
 	})
 }

@@ -149,13 +149,9 @@ func render(q *page.Request, template, title string, f *page.Form, body any) err
 
 // serveLive serves the part "live" of a template, with the data from load.
 func serveLive[T any](q *page.Request, template string, load func(*page.Request) (T, error)) error {
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return q.ServeLiveFragment(template, "live", func() (any, <-chan struct{}, error) {
 		body, err := load(q)
-		if err != nil {
-			return "", nil, err
-		}
-		html, err := q.RenderFragment(template, "live", body)
-		return html, nil, err
+		return body, nil, err
 	})
 }
 

@@ -71,12 +71,8 @@ func (p *Pages) handleTestRouters(q *page.Request) error {
 
 // handleLiveDomainStatus serves live updates of the status part of the page.
 func (p *Pages) handleLiveDomainStatus(q *page.Request) error {
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return q.ServeLiveFragment("name", "now", func() (any, <-chan struct{}, error) {
 		b, err := p.buildDomainBody(q, "")
-		if err != nil {
-			return "", nil, err
-		}
-		html, err := q.RenderFragment("name", "now", b)
-		return html, nil, err
+		return b, nil, err
 	})
 }

@@ -105,8 +105,7 @@ func (p *Pages) handleStatusPage(q *page.Request) error {
 }
 
 func (p *Pages) handleLiveStatus(q *page.Request) error {
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
-		html, err := q.RenderFragment("encryption", "live", p.loadStatus(q))
-		return html, nil, err
+	return q.ServeLiveFragment("encryption", "live", func() (any, <-chan struct{}, error) {
+		return p.loadStatus(q), nil, nil
 	})
 }

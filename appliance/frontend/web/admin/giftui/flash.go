@@ -95,9 +95,8 @@ func (p *Pages) handleStartFlash(q *page.Request, f *page.Form) error {
 }
 
 func (p *Pages) handleLiveSDFlashProgress(q *page.Request) error {
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return q.ServeLiveFragment("present", "bake", func() (any, <-chan struct{}, error) {
 		progress, changed := p.currentFlashProgress(q)
-		html, err := q.RenderFragment("present", "bake", progress)
-		return html, changed, err
+		return progress, changed, nil
 	})
 }

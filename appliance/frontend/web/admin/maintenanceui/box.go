@@ -132,10 +132,9 @@ func (p *Pages) handleStartScrub(q *page.Request) error {
 }
 
 func (p *Pages) handleLiveScrub(q *page.Request) error {
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return q.ServeLiveFragment("care", "scrub", func() (any, <-chan struct{}, error) {
 		progress, changed := p.currentScrubProgress(q)
-		html, err := q.RenderFragment("care", "scrub", progress)
-		return html, changed, err
+		return progress, changed, nil
 	})
 }
 
@@ -335,10 +334,9 @@ func (p *Pages) handleRetirePage(q *page.Request) error {
 }
 
 func (p *Pages) handleLiveRetire(q *page.Request) error {
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return q.ServeLiveFragment("retire", "now", func() (any, <-chan struct{}, error) {
 		b, changed := p.currentRetireBody(q)
-		html, err := q.RenderFragment("retire", "now", b)
-		return html, changed, err
+		return b, changed, nil
 	})
 }
 

@@ -31,9 +31,8 @@ func (p *Pages) handleCheckDirectories(q *page.Request) error {
 }
 
 func (p *Pages) handleLiveDirectoryCheck(q *page.Request) error {
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return q.ServeLiveFragment("care", "directory-check", func() (any, <-chan struct{}, error) {
 		check, changed := p.directoryJob.Snapshot()
-		html, err := q.RenderFragment("care", "directory-check", check)
-		return html, changed, err
+		return check, changed, nil
 	})
 }

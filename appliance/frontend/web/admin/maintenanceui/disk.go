@@ -135,9 +135,8 @@ func (p *Pages) handleLiveDiskJob(q *page.Request) error {
 	if j, _ := p.currentDiskJob(q); !j.IsRunning && q.RedirectScriptPoll("/box/disk") {
 		return nil
 	}
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return q.ServeLiveFragment("disk", "job", func() (any, <-chan struct{}, error) {
 		j, changed := p.currentDiskJob(q)
-		html, err := q.RenderFragment("disk", "job", j)
-		return html, changed, err
+		return j, changed, nil
 	})
 }

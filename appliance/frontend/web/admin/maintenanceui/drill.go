@@ -117,10 +117,9 @@ func (p *Pages) handleStartDrill(q *page.Request, f *page.Form) error {
 }
 
 func (p *Pages) handleLiveDrill(q *page.Request) error {
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return q.ServeLiveFragment("drill", "now", func() (any, <-chan struct{}, error) {
 		progress, changed := p.currentDrillProgress(q)
-		html, err := q.RenderFragment("drill", "now", progress)
-		return html, changed, err
+		return progress, changed, nil
 	})
 }
 

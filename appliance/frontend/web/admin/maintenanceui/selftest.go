@@ -45,9 +45,8 @@ func (p *Pages) handleLiveSelfTest(q *page.Request) error {
 	if r, _ := p.SelfTester.Report(); !r.Running && q.RedirectScriptPoll("/box/selftest") {
 		return nil
 	}
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
-		html, err := q.RenderFragment("selftest", "results", p.selfTestBody(q))
-		return html, nil, err
+	return q.ServeLiveFragment("selftest", "results", func() (any, <-chan struct{}, error) {
+		return p.selfTestBody(q), nil, nil
 	})
 }
 

@@ -30,13 +30,9 @@ func (p *Pages) renderUpdateInstalled(q *page.Request, release layout.ReleaseInf
 // previous release rendered.
 func (p *Pages) handleLiveUpdateStatus(q *page.Request) error {
 	number, _ := strconv.ParseUint(q.R.FormValue("number"), 10, 64) // without a number, report on the running release
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return q.ServeLiveFragment("trial", "now", func() (any, <-chan struct{}, error) {
 		body, err := p.updateStatus(q, number)
-		if err != nil {
-			return "", nil, err
-		}
-		html, err := q.RenderFragment("trial", "now", body)
-		return html, nil, err
+		return body, nil, err
 	})
 }
 

@@ -82,10 +82,9 @@ func (p *Pages) handleLiveProgress(q *page.Request) error {
 	if b, _ := p.buildProgressBody(q); b.pageReloadKey() != q.R.FormValue("as") && q.RedirectScriptPoll(mergeProgressPath) {
 		return nil
 	}
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return q.ServeLiveFragment("marry-joining", "live", func() (any, <-chan struct{}, error) {
 		b, _ := p.buildProgressBody(q)
-		html, err := q.RenderFragment("marry-joining", "live", b)
-		return html, nil, err
+		return b, nil, nil
 	})
 }
 

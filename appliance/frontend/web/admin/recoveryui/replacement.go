@@ -173,12 +173,8 @@ func (p *Pages) handleReplacementPage(q *page.Request) error {
 }
 
 func (p *Pages) handleLiveReplacement(q *page.Request) error {
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return q.ServeLiveFragment("new", "live", func() (any, <-chan struct{}, error) {
 		body, err := p.loadReplacementBody(q)
-		if err != nil {
-			return "", nil, err
-		}
-		html, err := q.RenderFragment("new", "live", body)
-		return html, nil, err
+		return body, nil, err
 	})
 }

@@ -202,9 +202,8 @@ func (p *Pages) handleLive(q *page.Request) error {
 	if b := p.newBody(q); b.CircleName == "" && (b.ID == "" || b.Backup != nil || b.Err != nil) && q.RedirectScriptPoll("/restore") {
 		return nil
 	}
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
-		html, err := q.RenderFragment("restore-progress", "live", p.newBody(q))
-		return html, nil, err
+	return q.ServeLiveFragment("restore-progress", "live", func() (any, <-chan struct{}, error) {
+		return p.newBody(q), nil, nil
 	})
 }
 

@@ -111,13 +111,12 @@ func (p *Pages) handleLiveOneSidedData(q *page.Request, _ *page.Form) error {
 		q.W.WriteHeader(http.StatusNoContent)
 		return nil
 	}
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return q.ServeLiveFragment("part", "copies", func() (any, <-chan struct{}, error) {
 		o, err := p.previewSplit(q)
 		if err != nil {
-			return "", nil, err
+			return nil, nil, err
 		}
-		html, err := q.RenderFragment("part", "copies", newFilesOnOneSideOnly(q, o))
-		return html, nil, err
+		return newFilesOnOneSideOnly(q, o), nil, nil
 	})
 }
 

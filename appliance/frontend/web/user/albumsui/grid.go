@@ -121,18 +121,14 @@ func (pr *pageRequest) handleLiveAlbumGrid() error {
 	if _, err := pr.openAlbum(name); errors.Is(err, space.ErrNotFound) && pr.RedirectScriptPoll("/albums") {
 		return nil
 	}
-	return pr.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return pr.ServeLiveFragment("album", "live", func() (any, <-chan struct{}, error) {
 		a, err := pr.openAlbum(name)
 		if err != nil {
-			return "", nil, err
+			return nil, nil, err
 		}
 		changed := a.fs.Changed()
 		b, err := a.buildGridBody()
-		if err != nil {
-			return "", nil, err
-		}
-		html, err := pr.RenderFragment("album", "live", b)
-		return html, changed, err
+		return b, changed, err
 	})
 }
 

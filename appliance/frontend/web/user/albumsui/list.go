@@ -129,13 +129,9 @@ func (pr *pageRequest) handleAlbumList() error {
 }
 
 func (pr *pageRequest) handleLiveAlbumList() error {
-	return pr.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return pr.ServeLiveFragment("albums", "live", func() (any, <-chan struct{}, error) {
 		b, err := pr.buildAlbumListBody()
-		if err != nil {
-			return "", nil, err
-		}
-		html, err := pr.RenderFragment("albums", "live", b)
-		return html, nil, err
+		return b, nil, err
 	})
 }
 

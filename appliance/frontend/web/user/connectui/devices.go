@@ -223,13 +223,12 @@ func handleSetupPage(q *page.Request, v deviceView) error {
 }
 
 func (p *Pages) handleLiveSetup(q *page.Request) error {
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return q.ServeLiveFragment("device", "device-progress", func() (any, <-chan struct{}, error) {
 		list, err := p.describeDevices(q, q.R.PathValue("id"))
 		if err != nil {
-			return "", nil, err
+			return nil, nil, err
 		}
-		html, err := q.RenderFragment("device", "device-progress", append(list, deviceView{})[0])
-		return html, nil, err
+		return append(list, deviceView{})[0], nil, nil
 	})
 }
 

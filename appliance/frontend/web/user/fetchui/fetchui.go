@@ -58,13 +58,9 @@ func (p Pages) render(q *page.Request, f *page.Form) error {
 }
 
 func (p Pages) handleLive(q *page.Request) error {
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return q.ServeLiveFragment("fetch", "now", func() (any, <-chan struct{}, error) {
 		v, err := p.view(q)
-		if err != nil {
-			return "", nil, err
-		}
-		html, err := q.RenderFragment("fetch", "now", v)
-		return html, nil, err
+		return v, nil, err
 	})
 }
 

@@ -164,17 +164,13 @@ func (r *pageRequest) handleLiveListing() error {
 	if _, err := r.resolvePath(); errors.Is(err, space.ErrNotFound) && r.RedirectScriptPoll("/shared") {
 		return nil
 	}
-	return r.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return r.ServeLiveFragment("files", "list", func() (any, <-chan struct{}, error) {
 		p, err := r.resolvePath()
 		if err != nil {
-			return "", nil, err
+			return nil, nil, err
 		}
 		changed := p.fs.Changed()
 		body, err := p.buildListingBody()
-		if err != nil {
-			return "", nil, err
-		}
-		html, err := r.RenderFragment("files", "list", body)
-		return html, changed, err
+		return body, changed, err
 	})
 }

@@ -101,8 +101,7 @@ func (r *pageRequest) serveLiveReplication(name, part string) error {
 	if err != nil {
 		return err
 	}
-	return r.ServeLiveFragment(func() (string, <-chan struct{}, error) {
-		html, err := r.RenderFragment(name, part, p.buildReplicationBody())
-		return html, nil, err
+	return r.ServeLiveFragment(name, part, func() (any, <-chan struct{}, error) {
+		return p.buildReplicationBody(), nil, nil
 	})
 }

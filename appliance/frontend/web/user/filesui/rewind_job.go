@@ -107,10 +107,9 @@ func (q rewindPage) handleLiveRewindJob() error {
 	if state, _ := q.job().Snapshot(); !state.Running && q.RedirectScriptPoll(q.urlFor("/rewinding", "")) {
 		return nil
 	}
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return q.ServeLiveFragment("rewinding", "progress", func() (any, <-chan struct{}, error) {
 		state, changed := q.job().Snapshot()
-		html, err := q.RenderFragment("rewinding", "progress", q.buildJobBody(state))
-		return html, changed, err
+		return q.buildJobBody(state), changed, nil
 	})
 }
 

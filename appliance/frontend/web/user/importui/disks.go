@@ -120,9 +120,8 @@ func unreadableReason(q *page.Request, v removable.Volume) string {
 }
 
 func (p *Pages) handleLiveDisks(q *page.Request) error {
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
-		html, err := q.RenderFragment("bring", "disks", p.loadDiskSection(q))
-		return html, nil, err
+	return q.ServeLiveFragment("bring", "disks", func() (any, <-chan struct{}, error) {
+		return p.loadDiskSection(q), nil, nil
 	})
 }
 

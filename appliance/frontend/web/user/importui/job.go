@@ -31,10 +31,9 @@ func (p *Pages) handleLiveJob(q *page.Request) error {
 	if _, ok := p.Jobs.JobForUser(q.UserSession.Account); !ok && q.RedirectScriptPoll(basePath) {
 		return nil
 	}
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return q.ServeLiveFragment("bring-job", "now", func() (any, <-chan struct{}, error) {
 		job, _ := p.Jobs.JobForUser(q.UserSession.Account)
-		html, err := q.RenderFragment("bring-job", "now", p.newJobView(q, job))
-		return html, nil, err
+		return p.newJobView(q, job), nil, nil
 	})
 }
 

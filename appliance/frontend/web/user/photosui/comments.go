@@ -116,17 +116,16 @@ func (v *request) handleLiveDiscussion() error {
 	if v.album == nil {
 		return space.ErrNotFound
 	}
-	return v.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return v.ServeLiveFragment("photo", "talk", func() (any, <-chan struct{}, error) {
 		changed := v.spaceFS.Changed()
 		if _, err := v.FilePages.FindAlbum(v.Request, v.spaceName); err != nil { // access may be revoked while the stream is open
-			return "", nil, err
+			return nil, nil, err
 		}
 		info, err := v.spaceFS.Stat(v.R.Context(), v.path)
 		if err != nil {
-			return "", nil, err
+			return nil, nil, err
 		}
-		html, err := v.RenderFragment("photo", "talk", v.loadDiscussion(info))
-		return html, changed, err
+		return v.loadDiscussion(info), changed, nil
 	})
 }
 

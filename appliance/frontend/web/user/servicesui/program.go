@@ -84,13 +84,12 @@ func (s programStatus) HasFailed() bool {
 }
 
 func (p *Pages) handleLiveStatus(q *page.Request, s service.Service) error {
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return q.ServeLiveFragment("service", "program-status", func() (any, <-chan struct{}, error) {
 		now, err := p.Services.Lookup(q.UserSession.Account, s.Name)
 		if err != nil || !now.IsHosted() {
-			return "", nil, err
+			return nil, nil, err
 		}
-		html, err := q.RenderFragment("service", "program-status", newProgramStatus(q, s.Name, p.Services.DescribeProgram(q.R.Context(), now)))
-		return html, nil, err
+		return newProgramStatus(q, s.Name, p.Services.DescribeProgram(q.R.Context(), now)), nil, nil
 	})
 }
 

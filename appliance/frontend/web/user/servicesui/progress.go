@@ -114,10 +114,9 @@ func (p *Pages) handleLiveProgress(q *page.Request) error {
 	if _, state := p.installationOf(q); !state.Running && q.RedirectScriptPoll(pagePath) { // the script reloads its page
 		return nil
 	}
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return q.ServeLiveFragment("program-progress", "progress", func() (any, <-chan struct{}, error) {
 		_, state := p.installationOf(q)
-		html, err := q.RenderFragment("program-progress", "progress", state.Progress)
-		return html, nil, err
+		return state.Progress, nil, nil
 	})
 }
 

@@ -82,13 +82,9 @@ func (q *request) handleList() error {
 }
 
 func (q *request) handleLiveList() error {
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+	return q.ServeLiveFragment("sites", "live", func() (any, <-chan struct{}, error) {
 		b, err := q.loadSiteList()
-		if err != nil {
-			return "", nil, err
-		}
-		html, err := q.RenderFragment("sites", "live", b)
-		return html, nil, err
+		return b, nil, err
 	})
 }
 
