@@ -76,12 +76,8 @@ func (c *Config) validate() error {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
-	if c.TickInterval == 0 {
-		c.TickInterval = DefaultTickInterval
-	}
-	if c.SecondVoterDelay == 0 {
-		c.SecondVoterDelay = DefaultSecondVoterDelay
-	}
+	c.TickInterval = cmp.Or(c.TickInterval, DefaultTickInterval)
+	c.SecondVoterDelay = cmp.Or(c.SecondVoterDelay, DefaultSecondVoterDelay)
 	c.RetainedLogEntries = cmp.Or(c.RetainedLogEntries, DefaultRetainedLogEntries)
 	c.EndedSpaceRetention = cmp.Or(c.EndedSpaceRetention, DefaultEndedSpaceRetention)
 	c.ProtectionPeriod = cmp.Or(c.ProtectionPeriod, time.Duration(catalog.ProtectionPeriod)*time.Millisecond)

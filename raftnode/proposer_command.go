@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -20,9 +21,7 @@ func (p *entryProposer) ProposeCommand(ctx context.Context, c circlestate.Comman
 	if c.ID == ([16]byte{}) {
 		rand.Read(c.ID[:])
 	}
-	if c.ProposerBox == "" {
-		c.ProposerBox = p.cfg.Box
-	}
+	c.ProposerBox = cmp.Or(c.ProposerBox, p.cfg.Box)
 	if c.Time == 0 {
 		c.Time = p.cfg.Now().UnixMilli()
 	}

@@ -1,6 +1,7 @@
 package account
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
@@ -51,9 +52,7 @@ type Hasher struct {
 // NewHasher returns a Hasher that creates records with the given cost. Existing records keep their
 // own cost.
 func NewHasher(c HashCost) *Hasher {
-	if c.Passes == 0 {
-		c.Passes = 2
-	}
+	c.Passes = cmp.Or(c.Passes, 2)
 	if c.MemoryKiB == 0 || c.MemoryKiB > MaxHashMemoryKiB {
 		c.MemoryKiB = MaxHashMemoryKiB
 	}

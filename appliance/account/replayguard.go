@@ -2,6 +2,7 @@ package account
 
 import (
 	"encoding/base64"
+	"maps"
 	"sync"
 	"time"
 )
@@ -35,11 +36,7 @@ func (g *replayGuard) tryUse(key string, expires time.Time) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	now := g.now()
-	for w, t := range g.usedUntil {
-		if now.After(t) {
-			delete(g.usedUntil, w)
-		}
-	}
+	maps.DeleteFunc(g.usedUntil, func(_ string, t time.Time) bool { return now.After(t) })
 	if _, used := g.usedUntil[key]; used || len(g.usedUntil) >= maxReplayGuardEntries {
 		return false
 	}

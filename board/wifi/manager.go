@@ -1,6 +1,7 @@
 package wifi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -307,9 +308,7 @@ func (m *Manager) sleep(ctx context.Context, d time.Duration) {
 func (m *Manager) setCountry(networks []Network) {
 	country := m.cfg.Country()
 	for _, n := range networks {
-		if country == "" {
-			country = n.Country
-		}
+		country = cmp.Or(country, n.Country)
 	}
 	if country == "" || country == m.regulatoryCountry {
 		return

@@ -2,6 +2,7 @@ package bootconfig
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -84,12 +85,9 @@ func normalizeText(b []byte, p *problemList) ([]byte, bool) {
 // instead of plain text.
 func isRichDocument(text []byte) bool {
 	head := strings.ToLower(string(bytes.TrimSpace(text[:min(len(text), 100)])))
-	for _, start := range []string{`{\rtf`, "pk\x03\x04", "<!doctype", "<html", "<?xml", "%pdf"} {
-		if strings.HasPrefix(head, start) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc([]string{`{\rtf`, "pk\x03\x04", "<!doctype", "<html", "<?xml", "%pdf"}, func(start string) bool {
+		return strings.HasPrefix(head, start)
+	})
 }
 
 // decodeToUTF8 decodes a text that is not UTF-8, and records the lines that another encoding would

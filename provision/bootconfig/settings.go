@@ -11,6 +11,7 @@
 package bootconfig
 
 import (
+	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
@@ -145,12 +146,8 @@ func (s Settings) MergeOver(older Settings) Settings {
 		s.JoinTicket, s.InviterRoutes = older.JoinTicket, older.InviterRoutes
 	}
 	s.Directories = s.Directories.MergeOver(older.Directories)
-	if s.KeeperPassword == "" {
-		s.KeeperPassword = older.KeeperPassword
-	}
-	if s.HotspotPassword == "" {
-		s.HotspotPassword = older.HotspotPassword
-	}
+	s.KeeperPassword = cmp.Or(s.KeeperPassword, older.KeeperPassword)
+	s.HotspotPassword = cmp.Or(s.HotspotPassword, older.HotspotPassword)
 	if !s.PasswordReset.Requested {
 		s.PasswordReset = older.PasswordReset
 	}

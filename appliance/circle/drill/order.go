@@ -4,6 +4,7 @@ import (
 	"crypto/ed25519"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"redhen/provision/ident"
@@ -71,12 +72,7 @@ func (o OutageOrder) check(r *roster.State, self ident.BoxID, now time.Time) err
 
 // isKeeperKey reports whether key belongs to the keeper of an active box.
 func isKeeperKey(r *roster.State, key []byte) bool {
-	for _, b := range r.ActiveBoxes() {
-		if ed25519.PublicKey(key).Equal(b.KeeperKey) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.ActiveBoxes(), func(b roster.Box) bool { return ed25519.PublicKey(key).Equal(b.KeeperKey) })
 }
 
 // Report is the result of a drill (a simulated outage of one house), signed by the keeper who

@@ -1,6 +1,7 @@
 package sharelink
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -122,9 +123,7 @@ func (m *Manager) Create(ctx context.Context, user ident.AccountID, opts CreateO
 	}
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
-	if opts.Lifetime == 0 {
-		opts.Lifetime = DefaultLifetime
-	}
+	opts.Lifetime = cmp.Or(opts.Lifetime, DefaultLifetime)
 	if err := m.applySettings(ctx, &k, opts.Settings); err != nil {
 		return Link{}, err
 	}

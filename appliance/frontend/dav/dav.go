@@ -6,6 +6,7 @@
 package dav
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -98,12 +99,8 @@ var _ http.Handler = (*Handler)(nil)
 
 // NewHandler returns a Handler for cfg.
 func NewHandler(cfg Config) *Handler {
-	if cfg.URLPathPrefix == "" {
-		cfg.URLPathPrefix = "/dav"
-	}
-	if cfg.MaxInfiniteDepthEntries == 0 {
-		cfg.MaxInfiniteDepthEntries = 10_000
-	}
+	cfg.URLPathPrefix = cmp.Or(cfg.URLPathPrefix, "/dav")
+	cfg.MaxInfiniteDepthEntries = cmp.Or(cfg.MaxInfiniteDepthEntries, 10_000)
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}

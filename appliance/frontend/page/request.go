@@ -12,6 +12,7 @@ import (
 	"redhen/appliance/account/cookie"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
+	"redhen/provision/roster"
 )
 
 // MaxFormBytes is the maximum body size of a form without files.
@@ -119,12 +120,7 @@ func (request *Request) IsKeeper() bool {
 	if r == nil {
 		return false
 	}
-	for _, b := range r.ActiveBoxes() {
-		if b.KeeperID == request.UserSession.Account {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.ActiveBoxes(), func(b roster.Box) bool { return b.KeeperID == request.UserSession.Account })
 }
 
 // IsKeeperOfThisBox reports whether the user is the keeper of this box.

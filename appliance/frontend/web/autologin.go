@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -209,12 +210,9 @@ func (q *request) handleAutoLoginPage() error {
 // isPrefetch reports whether a browser is loading the page speculatively, before the user has asked
 // for it.
 func isPrefetch(r *http.Request) bool {
-	for _, h := range []string{"Sec-Purpose", "Purpose", "X-Purpose", "X-Moz"} {
-		if r.Header.Get(h) != "" {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc([]string{"Sec-Purpose", "Purpose", "X-Purpose", "X-Moz"}, func(h string) bool {
+		return r.Header.Get(h) != ""
+	})
 }
 
 // renderAutoLoginConfirm asks for confirmation before a one-time login link logs its user in,

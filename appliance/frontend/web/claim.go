@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/netip"
@@ -147,9 +148,7 @@ func (q *request) parseLocationAndUser(f *page.Form) (circle.BoxLocation, circle
 // missing or invalid, including that of a new circle.
 func (q *request) parseBoxLocation(f *page.Form) (place circle.BoxLocation, ok bool) {
 	place = circle.BoxLocation{HouseName: roster.NormalizeName(f.Get("house")), BoxName: roster.NormalizeName(f.Get("box"))}
-	if place.BoxName == "" {
-		place.BoxName = place.HouseName // most houses have only one box
-	}
+	place.BoxName = cmp.Or(place.BoxName, place.HouseName) // most houses have only one box
 	if !f.Require("house") {
 		return place, false
 	}

@@ -90,9 +90,7 @@ func (a *Notifier) SetMailServer(ctx context.Context, by ident.AccountID, s mail
 	if err != nil {
 		return err
 	}
-	if to.EmailAddress == "" {
-		to.EmailAddress = s.FromAddress
-	}
+	to.EmailAddress = cmp.Or(to.EmailAddress, s.FromAddress)
 	if err := a.sendTestMailVia(ctx, by, s, to.EmailAddress); err != nil {
 		return err
 	}

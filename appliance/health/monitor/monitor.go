@@ -4,6 +4,7 @@
 package monitor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -183,12 +184,8 @@ func New(cfg Config) (*Monitor, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	if cfg.ReportMaxAge == 0 {
-		cfg.ReportMaxAge = time.Second
-	}
-	if cfg.OfflineEventDelay == 0 {
-		cfg.OfflineEventDelay = 2 * time.Minute
-	}
+	cfg.ReportMaxAge = cmp.Or(cfg.ReportMaxAge, time.Second)
+	cfg.OfflineEventDelay = cmp.Or(cfg.OfflineEventDelay, 2*time.Minute)
 	m := &Monitor{cfg: cfg, startedAt: cfg.Now(), reportCache: reportCache{lock: semaphore.NewWeighted(1)}}
 	if cfg.HistoryFile != "" {
 		var err error

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"redhen/appliance/media/jfif"
 	"redhen/appliance/media/srgb"
@@ -85,12 +86,7 @@ func newJPEGImage(d *jfif.Decoder) *Image {
 }
 
 func hasPrefix(b []byte, prefixes ...string) bool {
-	for _, prefix := range prefixes {
-		if bytes.HasPrefix(b, []byte(prefix)) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return bytes.HasPrefix(b, []byte(prefix)) })
 }
 
 // readAt returns n bytes of file, or nil if they cannot all be read.

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"redhen/provision/roster"
 	"redhen/provision/sleep"
 )
 
@@ -196,12 +197,7 @@ func (m *Manager) isTokenStolen(s Settings) bool {
 // time ms, in Unix milliseconds. Such a box still knows any DNS provider credentials that were set
 // at ms.
 func (m *Manager) wasBoxStolenOrSplitSince(ms int64) bool {
-	for _, b := range m.cfg.Roster().AllBoxes() {
-		if b.Status.IsLockedOut() && b.LeftAt > ms {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(m.cfg.Roster().AllBoxes(), func(b roster.Box) bool { return b.Status.IsLockedOut() && b.LeftAt > ms })
 }
 
 // lookup resolves a host name with this box's resolver, which is normally its router.

@@ -179,9 +179,7 @@ func (s *Settings) normalize() {
 	if s.CTSearch = strings.TrimRight(strings.TrimSpace(s.CTSearch), "/"); strings.EqualFold(s.CTSearch, CTSearchOff) {
 		s.CTSearch = CTSearchOff
 	}
-	if s.Zone == "" {
-		s.Zone = s.Domain
-	}
+	s.Zone = cmp.Or(s.Zone, s.Domain)
 	if s.DNSProvider == ProviderRFC2136 && s.TSIGAlgorithm == "" {
 		s.TSIGAlgorithm = "hmac-sha256"
 	}

@@ -12,6 +12,7 @@
 package ingress
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -46,12 +47,8 @@ func (l *Limits) applyDefaults() {
 	def(&l.MaxConns, 512)
 	def(&l.MaxConnsPerSource, 64)
 	def(&l.MaxConnsPerBox, 128)
-	if l.HelloTimeout == 0 {
-		l.HelloTimeout = 5 * time.Second
-	}
-	if l.IdleTimeout == 0 {
-		l.IdleTimeout = 24 * time.Hour
-	}
+	l.HelloTimeout = cmp.Or(l.HelloTimeout, 5*time.Second)
+	l.IdleTimeout = cmp.Or(l.IdleTimeout, 24*time.Hour)
 }
 
 // Route lists the boxes that serve a host name.

@@ -1,6 +1,7 @@
 package disklock
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -169,12 +170,8 @@ func (m *Manager) boxStatus(v circleView, box ident.BoxID) BoxStatus {
 		r = *own // the circle state is out of date while there is no quorum
 		r.Mode = m.settings.Load().Mode
 	}
-	if r.Mode == "" {
-		r.Mode = ModeFriends
-	}
-	if r.State == "" {
-		r.State = StateOff
-	}
+	r.Mode = cmp.Or(r.Mode, ModeFriends)
+	r.State = cmp.Or(r.State, StateOff)
 	if r.State == StateOff && v.policy.Enabled {
 		r.State = StateWaiting
 	}

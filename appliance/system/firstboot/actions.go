@@ -1,6 +1,7 @@
 package firstboot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -92,10 +93,7 @@ func (s *Setup) updateJoinProgress(p pair.JoinProgress) {
 // createCircle creates the circle that the SD card describes.
 func (s *Setup) createCircle(ctx context.Context, sd bootconfig.Settings) {
 	s.setStage(StageCreatingCircle, Message{translationKey: "founding"})
-	place := circle.BoxLocation{HouseName: sd.HouseName, BoxName: sd.BoxName}
-	if place.BoxName == "" {
-		place.BoxName = place.HouseName
-	}
+	place := circle.BoxLocation{HouseName: sd.HouseName, BoxName: cmp.Or(sd.BoxName, sd.HouseName)}
 	for {
 		err := s.cfg.CircleOperations.Create(ctx, sd.CircleName, place, circle.UserDetails{LoginName: sd.KeeperLogin, Password: string(sd.KeeperPassword)})
 		if err == nil || errors.Is(err, circle.ErrAlreadyInCircle) || ctx.Err() != nil {

@@ -1,6 +1,7 @@
 package update
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -142,12 +143,8 @@ func (u *Updater) PostponedUntil() time.Time { return u.store.loadState().Postpo
 // the release has run well for f.CanaryPeriod on the first box that installed it, unless the keeper
 // approves each update manually or has postponed updates. It also follows the release index.
 func (u *Updater) RunAutoUpdate(ctx context.Context, f AutoUpdateConfig) error {
-	if f.CanaryPeriod == 0 {
-		f.CanaryPeriod = DefaultCanaryPeriod
-	}
-	if f.PollInterval == 0 {
-		f.PollInterval = 10 * time.Minute
-	}
+	f.CanaryPeriod = cmp.Or(f.CanaryPeriod, DefaultCanaryPeriod)
+	f.PollInterval = cmp.Or(f.PollInterval, 10*time.Minute)
 	if f.Now == nil {
 		f.Now = time.Now
 	}

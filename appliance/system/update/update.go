@@ -8,6 +8,7 @@
 package update
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"errors"
@@ -134,9 +135,7 @@ func New(cfg Config) *Updater {
 	if cfg.HTTPClient == nil {
 		cfg.HTTPClient = http.DefaultClient
 	}
-	if cfg.HealthCheckInterval == 0 {
-		cfg.HealthCheckInterval = 2 * time.Second
-	}
+	cfg.HealthCheckInterval = cmp.Or(cfg.HealthCheckInterval, 2*time.Second)
 	return &Updater{cfg: cfg, store: releaseStore{cfg.UpdateFileDir}, restartRequested: make(chan struct{}, 1)}
 }
 

@@ -3,6 +3,7 @@
 package install
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"errors"
@@ -112,10 +113,7 @@ func (c *Config) checkCanInstall() error {
 	if c.fileExists(SystemdUnitPath) || !c.fileExists(systemdRuntimeDir) {
 		return nil // skip the port check, because an installed box may be using the port itself
 	}
-	httpAddr := c.HTTPAddr
-	if httpAddr == "" {
-		httpAddr = ":80"
-	}
+	httpAddr := cmp.Or(c.HTTPAddr, ":80")
 	l, err := net.Listen("tcp", httpAddr)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrPortInUse, err)

@@ -3,6 +3,7 @@
 package flash
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -162,9 +163,7 @@ func looksLikeSDCard(d disk.Disk) bool {
 // DescribeDisk returns a description of a disk for the user, such as "card SD32G, 29.7 GiB".
 func DescribeDisk(d disk.Disk) string {
 	kind := map[disk.Kind]string{disk.SDCard: "card", disk.USBStick: "stick or card in a reader", disk.EMMC: "soldered flash", disk.USBDisk: "USB disk"}[d.Kind]
-	if kind == "" {
-		kind = "disk"
-	}
+	kind = cmp.Or(kind, "disk")
 	return fmt.Sprintf("%s %s, %.1f GiB", kind, strings.TrimSpace(d.Model), float64(d.Size)/(1<<30))
 }
 

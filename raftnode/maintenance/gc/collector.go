@@ -16,6 +16,7 @@
 package gc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -83,12 +84,8 @@ type Status struct {
 
 // New returns a [Collector] with the given configuration.
 func New(cfg Config) *Collector {
-	if cfg.GracePeriod == 0 {
-		cfg.GracePeriod = DefaultGracePeriod
-	}
-	if cfg.SweepInterval == 0 {
-		cfg.SweepInterval = DefaultSweepInterval
-	}
+	cfg.GracePeriod = cmp.Or(cfg.GracePeriod, DefaultGracePeriod)
+	cfg.SweepInterval = cmp.Or(cfg.SweepInterval, DefaultSweepInterval)
 	return &Collector{cfg: cfg}
 }
 

@@ -7,6 +7,7 @@
 package scrub
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -122,15 +123,9 @@ func Open(cfg Config) *Scrubber {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	if cfg.Interval == 0 {
-		cfg.Interval = DefaultInterval
-	}
-	if cfg.ScheduledRate == 0 {
-		cfg.ScheduledRate = DefaultScheduledBytesPerSec
-	}
-	if cfg.OnDemandRate == 0 {
-		cfg.OnDemandRate = DefaultOnDemandBytesPerSec
-	}
+	cfg.Interval = cmp.Or(cfg.Interval, DefaultInterval)
+	cfg.ScheduledRate = cmp.Or(cfg.ScheduledRate, DefaultScheduledBytesPerSec)
+	cfg.OnDemandRate = cmp.Or(cfg.OnDemandRate, DefaultOnDemandBytesPerSec)
 	s := &Scrubber{cfg: cfg, passRequested: make(chan struct{}, 1), passEnded: make(chan struct{})}
 	b, err := atomicfile.ReadWithBackup(cfg.CheckpointPath, maxCheckpointSize)
 	if err == nil {
@@ -191,9 +186,7 @@ func (s *Scrubber) isPassDue() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := s.cfg.Now().UnixMilli()
-	if s.progress.LastPass.StartedAt > now {
-		s.progress.LastPass.StartedAt = now
-	}
+	s.progress.LastPass.StartedAt = min(s.progress.LastPass.StartedAt, now)
 	return s.progress.CurrentPass.StartedAt != 0 || now-s.progress.LastPass.StartedAt >= s.cfg.Interval.Milliseconds()
 }
 

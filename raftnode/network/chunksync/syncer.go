@@ -9,6 +9,7 @@
 package chunksync
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -107,9 +108,7 @@ func (c *Config) validate() error {
 	if c.Net == nil || c.ChunkStore == nil {
 		return errors.New("chunksync: a network and a chunk store are required")
 	}
-	if c.StallTimeout == 0 {
-		c.StallTimeout = defaultStallTimeout
-	}
+	c.StallTimeout = cmp.Or(c.StallTimeout, defaultStallTimeout)
 	if c.StallTimeout < 0 {
 		return fmt.Errorf("chunksync: invalid stall timeout %v", c.StallTimeout)
 	}

@@ -69,6 +69,7 @@
 package raftlog
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -134,12 +135,8 @@ func (c *Config) applyDefaultsAndValidate() error {
 	if c.Rand == nil {
 		c.Rand = rand.Reader
 	}
-	if c.SegmentBytes == 0 {
-		c.SegmentBytes = DefaultSegmentBytes
-	}
-	if c.CacheBytesPerShard == 0 {
-		c.CacheBytesPerShard = DefaultCacheBytesPerShard
-	}
+	c.SegmentBytes = cmp.Or(c.SegmentBytes, DefaultSegmentBytes)
+	c.CacheBytesPerShard = cmp.Or(c.CacheBytesPerShard, DefaultCacheBytesPerShard)
 	if c.Dir == "" || c.SegmentBytes%pageSize != 0 || c.SegmentBytes < 4*pageSize || c.SegmentBytes > 1<<30 {
 		return fmt.Errorf("raft log in %q with segments of %d bytes: bad config", c.Dir, c.SegmentBytes)
 	}

@@ -48,9 +48,7 @@ func (c *offlineCircle) ViewCircleState(fn func(circlestate.View) error) error {
 func (c *offlineCircle) CircleChanged() <-chan struct{} { return nil }
 
 func (c *offlineCircle) ProposeCommand(_ context.Context, cmd circlestate.Command) (circlestate.Outcome, error) {
-	if cmd.ProposerBox == "" {
-		cmd.ProposerBox = c.box
-	}
+	cmd.ProposerBox = cmp.Or(cmd.ProposerBox, c.box)
 	rand.Read(cmd.ID[:])
 	cmd.Time = time.Now().UnixMilli()
 	c.position.Index++

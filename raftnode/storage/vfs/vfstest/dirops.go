@@ -1,6 +1,9 @@
 package vfstest
 
-import "path"
+import (
+	"maps"
+	"path"
+)
 
 // dirOp is a change to directory entries: a creation (oldPath is empty), a removal (newPath is
 // empty) or a rename.
@@ -63,7 +66,5 @@ func (d *Disk) applyPowerCutToDirs() {
 	}
 	d.pendingDirOps = nil
 	clear(d.files)
-	for name, n := range d.durableFiles {
-		d.files[name] = n
-	}
+	maps.Copy(d.files, d.durableFiles)
 }
