@@ -7,7 +7,7 @@
 //
 // The content of a write is never dropped, whatever the order of the writes. It becomes a version
 // of the file, is stored as a conflict copy next to the file, or stays in the trash for 30 days.
-// DESIGN.md lists the outcome of every pair of conflicting writes.
+// DESIGN.md has the rules for conflicting writes.
 //
 // # Terms
 //

@@ -3,9 +3,7 @@
 package catalog
 
 import (
-	"fmt"
 	"maps"
-	"os"
 	"strings"
 	"testing"
 
@@ -65,8 +63,8 @@ func buildLock(path, token string, deep bool) opBuilder {
 	return func(s *testSpace) Op { return s.lockOp(path, token, deep) }
 }
 
-// conflictCases is the conflict table of DESIGN.md. After the setup, ann and bob see the same state
-// and each performs one operation. Ann's write comes first in the log.
+// conflictCases applies the conflict rules of DESIGN.md to each pair of writes. After the setup, ann
+// and bob see the same state and each performs one operation. Ann's write comes first in the log.
 var conflictCases = []struct {
 	rule     string
 	setup    string // applied by ann; see runScript for the syntax
@@ -165,29 +163,6 @@ func (s *testSpace) runScript(words string) {
 		default:
 			s.mkdir("/" + strings.TrimSuffix(path, "/"))
 		}
-	}
-}
-
-// TestConflictTable_MatchesDesignDoc checks that the table in DESIGN.md matches conflictCases.
-func TestConflictTable_MatchesDesignDoc(t *testing.T) {
-	b, err := os.ReadFile("DESIGN.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var want []string
-	for _, tt := range conflictCases {
-		want = append(want, fmt.Sprintf("| %s | %v |", tt.rule, tt.status))
-	}
-	var got []string
-	_, table, _ := strings.Cut(string(b), "|---|---|\n")
-	for line := range strings.Lines(table) {
-		if !strings.HasPrefix(line, "|") {
-			break
-		}
-		got = append(got, strings.TrimSpace(line))
-	}
-	if d := cmp.Diff(want, got); d != "" {
-		t.Errorf("table (-tested +written):\n%s", d)
 	}
 }
 
