@@ -68,9 +68,10 @@ SHRINK := pngquant --force --strip --speed 1 --nofs
 
 screenshots: ## Retake the pictures of the user guide and the README; needs "make setup-night"
 	rm -f $(OUT)/screens/guide-*.png
-	$(NIGHT) -run '^TestDemo_TakesScreenshots$$' ./cmd/redhen/e2e/browser
+	$(NIGHT) -run '^Test(Demo|Pairing)_TakesScreenshot' ./cmd/redhen/e2e/browser
 	for f in $(OUT)/screens/guide-*.png; do $(SHRINK) --output appliance/docs/images/$${f##*/} 96 $$f; done
 	$(SHRINK) --output appliance/frontend/web/home.png 160 $(OUT)/screens/demo-home.png
+	$(SHRINK) --output .github/pairing.png 96 $(OUT)/screens/pairing.png
 
 clean: ## Remove out/
 	rm -rf $(OUT)

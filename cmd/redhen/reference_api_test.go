@@ -83,8 +83,11 @@ func documentedOperations(t *testing.T, source goSource) (all []documentedOperat
 	return all
 }
 
-// familyTitles has the titles of the families whose file name makes a poor one.
+// familyTitles has the titles of the families whose file name makes a poor one, or that belong to a
+// larger family.
 var familyTitles = map[string]string{
+	"Addresses": "Network", "Directories": "Network", "Traffic": "Network", "Onlyathome": "Accounts", "Drill": "Maintenance",
+	"Backup disk": "Backup", "Backup fetch": "Backup", "Rewind": "Files", "Takeover": "Removing a box",
 	"Circle merge": "Merging circles", "Circle split": "Splitting a circle", "Datadisk": "Data disks", "Import": "Photo imports",
 	"Openapi": "System", "Remove box": "Removing a box", "Selftest": "Maintenance", "Wait": "Maintenance",
 }

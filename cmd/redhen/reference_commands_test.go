@@ -36,16 +36,16 @@ func TestReference_Commands(t *testing.T) {
 		fmt.Fprintf(&b, "## %s\n\n", strings.TrimSuffix(group.Title, ":"))
 		for _, cmd := range root.Commands() {
 			if cmd.GroupID == group.ID {
-				b.WriteString(describeCommand(cmd))
+				b.WriteString(describeCommand(cmd, map[string]string{}))
 			}
 		}
 	}
-	checkGenerated(t, "commands.md", "global flags", describeFlags(root))
+	checkGenerated(t, "commands.md", "global flags", describeFlags(root, map[string]string{}))
 	checkGenerated(t, "commands.md", "commands", b.String())
 }
 
-// describeCommand returns the Markdown for a command and its subcommands.
-func describeCommand(cmd *cobra.Command) string {
+// describeCommand returns the Markdown for a command and its subcommands, which share described.
+func describeCommand(cmd *cobra.Command, described map[string]string) string {
 	text := "### " + cmd.CommandPath() + "\n\n"
 	if cmd.Name() == "completion" { // cobra's own texts are long and repeat for each shell
 		return text + "Print the completion script for a shell. With `--no-descriptions`, it completes only names.\n\n" +
@@ -58,8 +58,8 @@ func describeCommand(cmd *cobra.Command) string {
 			text += wrapLine(quoteFlags(paragraph), "") + "\n"
 		}
 	}
-	if cmd.Runnable() {
-		text += "```text\n" + strings.TrimSuffix(cmd.UseLine(), " [flags]") + "\n```\n\n"
+	if usage := strings.TrimSuffix(cmd.UseLine(), " [flags]"); usage != cmd.CommandPath() { // else the heading says it all
+		text += "```text\n" + usage + "\n```\n\n"
 	}
 	for _, alias := range cmd.Aliases {
 		text += "Older name, which still works: `" + alias + "`.\n\n"
@@ -67,15 +67,17 @@ func describeCommand(cmd *cobra.Command) string {
 	if secret := cmd.Annotations["reads"]; secret != "" {
 		text += "Reads from standard input: " + quoteFlags(secret) + ".\n\n"
 	}
-	text += describeFlags(cmd)
+	text += describeFlags(cmd, described)
 	for _, sub := range cmd.Commands() {
-		text += describeCommand(sub)
+		text += describeCommand(sub, described)
 	}
 	return text
 }
 
-// describeFlags returns a Markdown list of the command's own flags, without the hidden ones.
-func describeFlags(cmd *cobra.Command) (list string) {
+// describeFlags returns a Markdown list of the command's own flags, without the hidden ones. A flag
+// that a related command has too becomes a link: described maps each list item to its first anchor.
+func describeFlags(cmd *cobra.Command, described map[string]string) (list string) {
+	var links []string
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
 		if f.Hidden {
 			return
@@ -84,8 +86,17 @@ func describeFlags(cmd *cobra.Command) (list string) {
 		if !slices.Contains([]string{"", "false", "0", "0s", "[]"}, f.DefValue) {
 			usage += " (default " + f.DefValue + ")"
 		}
-		list += wrapLine("* `"+strings.TrimSpace("--"+f.Name+" "+strings.ToUpper(kind))+"`: "+quoteFlags(usage), "  ")
+		item := wrapLine("* `"+strings.TrimSpace("--"+f.Name+" "+strings.ToUpper(kind))+"`: "+quoteFlags(usage), "  ")
+		if anchor, ok := described[item]; ok {
+			links = append(links, "[`--"+f.Name+"`](#"+anchor+")")
+			return
+		}
+		described[item] = strings.ReplaceAll(cmd.CommandPath(), " ", "-")
+		list += item
 	})
+	if len(links) > 0 {
+		list += wrapLine("* "+strings.Join(links, ", ")+": as above", "  ")
+	}
 	if list != "" {
 		list += "\n"
 	}

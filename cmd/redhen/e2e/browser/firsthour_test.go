@@ -126,19 +126,7 @@ func (p *phoneBrowser) pairWithFriend(friend *phoneBrowser, at *testBox) {
 	if !strings.HasPrefix(link, "http://redhen.local/p#") {
 		p.t.Fatalf("the code says %q", link)
 	}
-	if friend.noJS { // without JavaScript the page cannot read the invitation from the URL fragment, so type it in
-		friend.navigate(at.URL() + "/p")
-		friend.waitForText("Join your friend’s circle")
-		friend.fillFields("ticket", link)
-	} else {
-		friend.navigate(link)
-		friend.waitForText("Join your friend’s circle")
-	}
-	friend.checkPage("join")
-	friend.fillFields("house", "Oak Street", "person", "Ben Carter", "login", "ben", "password", benPassword)
-	friend.tap("Ask to join")
-	friend.waitForText("see the same four pictures")
-	friend.checkPage("joining")
+	friend.askToJoin(link, at)
 	p.waitForText("is waiting to join")
 	p.checkPage("ticket-asked")
 	if mine, theirs := p.verificationWords(), friend.verificationWords(); mine != theirs || strings.Count(mine, "\n") != 4 {
@@ -155,6 +143,24 @@ func (p *phoneBrowser) pairWithFriend(friend *phoneBrowser, at *testBox) {
 	p.checkPage("home")
 	p.tap("Backed up in 2 houses.")
 	p.waitForText("Oak Street", "Activity log")
+}
+
+// askToJoin opens an invitation link at an unclaimed box, and asks to join as Ben.
+func (p *phoneBrowser) askToJoin(link string, at *testBox) {
+	p.t.Helper()
+	if p.noJS { // without JavaScript the page cannot read the invitation from the URL fragment, so type it in
+		p.navigate(at.URL() + "/p")
+		p.waitForText("Join your friend’s circle")
+		p.fillFields("ticket", link)
+	} else {
+		p.navigate(link)
+		p.waitForText("Join your friend’s circle")
+	}
+	p.checkPage("join")
+	p.fillFields("house", "Oak Street", "person", "Ben Carter", "login", "ben", "password", benPassword)
+	p.tap("Ask to join")
+	p.waitForText("see the same four pictures")
+	p.checkPage("joining")
 }
 
 // showBoxInvite opens the page that shows the invitation QR code for a friend's box.

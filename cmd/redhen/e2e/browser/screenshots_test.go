@@ -51,3 +51,20 @@ func TestDemo_TakesScreenshots(t *testing.T) {
 	robin.runActions("screen", chromedp.EmulateViewport(1180, 640))
 	capture("demo-home", "/", "Backed up in 3 houses")
 }
+
+// TestPairing_TakesScreenshot saves the README's picture of the pairing as out/screens/pairing.png.
+func TestPairing_TakesScreenshot(t *testing.T) {
+	dir := t.TempDir()
+	mill, oak := newTestBox(t, dir, "mill"), newTestBox(t, dir, "oak")
+	anna, ben := newPhoneBrowser(t, "Anna", mill.HTTPAddr), newPhoneBrowser(t, "Ben", oak.HTTPAddr)
+	for _, page := range strings.Fields("hello claim home-alone invite-box ticket join joining") {
+		anna.checkedPages[page], ben.checkedPages[page] = true, true // other tests check the layout and accessibility
+	}
+	anna.createCircle(mill)
+	anna.showBoxInvite()
+	ben.askToJoin(anna.scanQRCode(), oak)
+	anna.waitForText("is waiting to join")
+	anna.setDarkMode(false)
+	anna.runActions("screen", chromedp.EmulateViewport(1000, 960))
+	anna.saveScreenshot("pairing")
+}
