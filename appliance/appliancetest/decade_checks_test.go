@@ -1,4 +1,4 @@
-//go:build long
+//go:build night
 
 package appliancetest_test
 
