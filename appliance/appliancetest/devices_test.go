@@ -74,7 +74,7 @@ func TestDevices_StatusIsTrueAtEveryHouseAndAfterAFire(t *testing.T) {
 			b.WaitForText("/", "Pixel: last photo 9 days ago")
 			b.Get("/devices").WantText("@devices.photos.safe|ago=9 days ago", "@devices.free.text~You can delete photos").WantNo("@devices.waiting.newer")
 		}
-		atElm.Get(setup).WantText("@devices.free.text~You can delete photos")
+		atElm.Get(setup).WantText("@devices.free.text~You can delete photos taken before")
 		atElm.Get("/devices").Click("@me.elsewhere").WantText("@me.elsewhere.button")
 
 		time.Sleep(time.Minute)

@@ -97,6 +97,7 @@ func (p *Pages) describeDevice(q *page.Request, r status.Report, s device.Status
 		fallthrough
 	default:
 		v.Photos = q.Translate("devices.photos.safe", "ago", ago(q, newest))
+		// The advice excludes the minute that it names, in which later photos may still be waiting.
 		taken := newest.In(q.Now().Location())
 		v.DeletionAdvice = q.Translate("devices.free.text", "at", q.Translator.FormatLongDate(taken)+taken.Format(", 15:04"))
 	}
