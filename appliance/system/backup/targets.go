@@ -165,18 +165,22 @@ func errUnknownTarget(name string) error {
 // Report returns the status of each target, described in the language of tr.
 func (s *Service) Report(tr *i18n.Translator) (list []status.Backup) {
 	for _, t := range s.Targets() {
+		// The disk is read before the job. Otherwise a run could start in between, and the disk would
+		// count as removable.
+		var disk status.DiskState
+		if state := s.drivers[t.Kind].DiskState; state != nil && t.Box == s.cfg.Box {
+			disk = state(t)
+		}
 		j := s.job(t.ID)
 		b := status.Backup{
 			ID: t.ID, Kind: string(t.Kind), Name: t.Name, BoxName: s.boxName(t), AddedAt: t.AddedAt, BackupResult: t.History.BackupResult,
-			NeedsOldCode: t.History.Generations > 0 && s.lacksCurrentKey(t), IsRunning: j.cancel != nil || j.isRequested,
+			NeedsOldCode: t.History.Generations > 0 && s.lacksCurrentKey(t), IsRunning: j.cancel != nil || j.isRequested, DiskState: disk,
 		}
 		if j.writer != nil {
 			b.SentBytes = j.writer.Uploaded()
 		}
-		if state := s.drivers[t.Kind].DiskState; state != nil && t.Box == s.cfg.Box {
-			if b.DiskState = state(t); b.IsRunning && b.DiskState == status.DiskRemovable {
-				b.DiskState = status.DiskInUse
-			}
+		if b.IsRunning && disk == status.DiskRemovable {
+			b.DiskState = status.DiskInUse
 		}
 		if t.Box != "" && !s.isActive(t.Box) {
 			setError(&b.BackupResult, s.refusal("box-left", t))
