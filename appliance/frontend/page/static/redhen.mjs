@@ -107,7 +107,9 @@ const keepUpToDate = (region) => {
     unansweredSince ||= Date.now();
     try {
       const response = await fetch(region.dataset.live, { headers: { Accept: "text/html", "If-None-Match": etag }, redirect: "manual", signal: AbortSignal.timeout?.(responseTimeoutMs) });
-      if (response.type === "opaqueredirect" && !document.activeElement?.matches("input, textarea")) return location.reload(); // the page has moved, or the user was logged out
+      // The page has moved, or the user was logged out. A reload would discard typed text, or the
+      // response to the very form that has moved the page.
+      if (response.type === "opaqueredirect" && !isSubmitting && !document.activeElement?.matches("input, textarea")) return location.reload();
       if (response.status === 200) {
         const html = await response.text();
         const { patchDOM } = "mend" in region.dataset ? await import("./mend.mjs") : {};
@@ -134,7 +136,7 @@ const keepUpToDate = (region) => {
 };
 document.querySelectorAll("[data-live]").forEach(keepUpToDate);
 document.addEventListener("contentreplaced", () => { // see browse.mjs
-  clearTimeout(slowSubmitTimer);
+  endSubmit();
   document.querySelectorAll("main [data-live]").forEach(keepUpToDate);
 });
 
@@ -154,13 +156,19 @@ if (afterRestartLink) {
 
 // Show a message if the response to a form is slow. Forms that download a file are exempt.
 let slowSubmitTimer;
+let isSubmitting = false;
+const endSubmit = () => {
+  clearTimeout(slowSubmitTimer);
+  isSubmitting = false;
+};
 document.addEventListener("submit", (event) => {
   if (event.defaultPrevented || event.target.matches("[data-download]") || event.submitter?.matches("[data-download]")) return;
+  isSubmitting = true;
   slowSubmitTimer = setTimeout(() => announce(status.dataset.slow, "slow"), responseTimeoutMs);
 });
 addEventListener("pageshow", (event) => { // the page may be restored from the back/forward cache
   if (!event.persisted) return;
-  clearTimeout(slowSubmitTimer);
+  endSubmit();
   announce("");
 });
 

@@ -2,7 +2,17 @@
 
 package browser
 
-import "strings"
+import (
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"testing"
+
+	"redhen/provision/sleep"
+	"redhen/provision/testtier/testkit"
+)
 
 // checkBackupPages backs up to a folder, prints the code, and opens an invitation to a partner. It
 // removes the backup and the invitation again.
@@ -35,6 +45,29 @@ func (p *phoneBrowser) checkBackupPages(base string) {
 	if link := p.scanQRCode(); !strings.HasPrefix(link, "http://redhen.local/b#") {
 		p.t.Errorf("the QR code leads to %q", link)
 	}
+	p.navigate(newSlowFormProxy(p.t, base) + evalJS[string](p, "location.pathname"))
 	p.tap("Cancel invitation")
 	p.waitForText("@invite.revoked")
+}
+
+// newSlowFormProxy returns the URL of a proxy that delays the response to a form until the page's
+// script has twice been told that the page has moved, or until the browser gives up.
+func newSlowFormProxy(t testing.TB, base string) string {
+	proxy, moved := httputil.NewSingleHostReverseProxy(testkit.Value(url.Parse(base))), make(chan struct{}, 2)
+	proxy.ModifyResponse = func(r *http.Response) error {
+		if r.Request.Method == http.MethodPost {
+			for range cap(moved) {
+				select {
+				case <-moved:
+				case <-r.Request.Context().Done():
+				}
+			}
+		} else if r.Header.Get("Location") != "" {
+			sleep.Wake(moved)
+		}
+		return nil
+	}
+	server := httptest.NewServer(proxy)
+	t.Cleanup(func() { server.CloseClientConnections(); server.Close() })
+	return server.URL
 }
