@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/sleep"
 	"redhen/provision/statedir"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/confstate"
@@ -83,16 +84,28 @@ func (t *stateTransfer) fetchNewestState(ctx context.Context, shard ident.ShardI
 		if !t.core.peerTracker.IsOnline(box) {
 			continue
 		}
-		end, _ := t.requestLogEnd(ctx, box, shard)
-		for _, minIndex := range []uint64{end.LogEnd.Index, 0} { // the end of the log may not be committed
-			_, err := t.fetchToFile(ctx, box, stateRequest{Shard: shard, MinIndex: minIndex}, path)
-			if err == nil || ctx.Err() != nil {
-				return err
-			}
-			t.core.log.Info("cannot fetch state for a backup", "shard", shard, "box", box.Short(), "err", err)
+		err := t.fetchStateAtLogEnd(ctx, box, shard, path)
+		if err == nil || ctx.Err() != nil {
+			return err
 		}
+		t.core.log.Info("cannot fetch state for a backup", "shard", shard, "box", box.Short(), "err", err)
 	}
 	return ErrPartitioned
+}
+
+// fetchStateAtLogEnd downloads a state from a box once that box has applied its whole log. The end
+// of a log may never be committed, so any state will do after copyBarrierTimeout.
+func (t *stateTransfer) fetchStateAtLogEnd(ctx context.Context, box ident.BoxID, shard ident.ShardID, path string) error {
+	end, _ := t.requestLogEnd(ctx, box, shard)
+	deadline := time.Now().Add(copyBarrierTimeout)
+	for q := (stateRequest{Shard: shard, MinIndex: end.LogEnd.Index}); ; {
+		_, err := t.fetchToFile(ctx, box, q, path)
+		if err == nil || q.MinIndex == 0 || sleep.For(ctx, copyBarrierTimeout/20) != nil {
+			return err
+		} else if time.Now().After(deadline) {
+			q.MinIndex = 0
+		}
+	}
 }
 
 // readChunk implements [Node.ReadChunk].

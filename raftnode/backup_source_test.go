@@ -45,10 +45,8 @@ func TestViewStateCopy_IsCurrentWithAndWithoutReplicaOrMajority(t *testing.T) {
 		first, second, alone := randomBytes(1, 20_000), randomBytes(2, 20_000), randomBytes(3, 20_000)
 		// A box without a replica may ask the follower, which applies a write only after the leader.
 		mustPut(t, f.ctx, a, f.space, "first", first)
-		time.Sleep(time.Second)
 		f.checkStateCopy(c.Name, first)
 		mustPut(t, f.ctx, a, f.space, "second", second)
-		time.Sleep(time.Second)
 		f.checkStateCopy(c.Name, first, second) // not from the snapshot that the holder has cached
 		f.checkStateCopy(b.Name, first, second)
 		if hasChunkOnDisk(c, chunk.Sum(first)) {
