@@ -68,8 +68,9 @@ func (u *Updater) CheckState() CheckState { return u.currentChecks(u.store.loadS
 // and without a former keeper's consent to unattended installation.
 func (u *Updater) currentChecks(s autoUpdateState) CheckState {
 	c, running := s.Checks, u.cfg.RunningRelease.ReleaseNumber
-	if c.UnattendedBy != "" && cmp.Or(u.cfg.Keeper(), c.UnattendedBy) != c.UnattendedBy {
-		c.IsUnattended, c.UnattendedBy = false, ""
+	if keeper := u.cfg.Keeper(); c.IsUnattended && keeper != "" {
+		// Older releases do not store who has agreed. The next check stores the keeper of that day.
+		c.IsUnattended, c.UnattendedBy = cmp.Or(c.UnattendedBy, keeper) == keeper, keeper
 	}
 	if c.SeenByNumber != running {
 		return CheckState{IsDisabled: c.IsDisabled, IsUnattended: c.IsUnattended, UnattendedBy: c.UnattendedBy, SeenByNumber: running}

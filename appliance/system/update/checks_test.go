@@ -215,6 +215,20 @@ func TestRunAutoUpdate_NewKeeperMustAllowUnattendedInstallationAgain(t *testing.
 	})
 }
 
+func TestRunAutoUpdate_ConsentWithoutKeeperEndsAtLaterHandover(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, _ := newBoxWithIndex(t)
+		testkit.Must(t, b.SetCheckPolicy(nil, new(true)))
+		b.cfg.Keeper = func() ident.AccountID { return "ada" }
+		if !b.runFor(25*time.Hour, AutoUpdateConfig{}) {
+			t.Fatal("the box ignores the setting of an older release")
+		}
+		if b.cfg.Keeper = func() ident.AccountID { return "ben" }; b.CheckState().IsUnattended {
+			t.Error("the box follows the choice of its former keeper")
+		}
+	})
+}
+
 // The settings outlive an update, but a huge number from a stolen key does not.
 func TestCheckState_StartsAnewWithEachRelease(t *testing.T) {
 	b, server := newBoxWithIndex(t)
