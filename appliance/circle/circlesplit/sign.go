@@ -152,7 +152,8 @@ func nextPlacementCommand(v circlestate.View, space ident.ShardID, owner Affecte
 		if b, _ := v.Roster().Box(p.Replicas[last].Box); b.KeeperID == s.OwnerID {
 			last--
 		}
-		newReplica.Role, p.Replicas = p.Replicas[last].Role, slices.Delete(p.Replicas, last, last+1)
+		newReplica.Role = p.Replicas[last].Role
+		p.Replicas = slices.Delete(p.Replicas, last, last+1)
 	}
 	return circlestate.Command{SetPlacement: &circlestate.SetPlacement{Shard: space, IfVersion: p.ModifiedAtIndex, Replicas: append(p.Replicas, newReplica), NextReplicaID: p.NextReplicaID + 1}}, nil
 }

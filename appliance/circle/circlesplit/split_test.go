@@ -87,6 +87,20 @@ func TestPreview_NamesOutdatedBoxAtLevelOne(t *testing.T) {
 	}
 }
 
+func TestPlaceReplica_MovesCopyOfFullyCopiedSpace(t *testing.T) {
+	s, p := newTwoHouseCircle(t)
+	for n := byte(4); n <= 5; n++ {
+		s.Add(t, circlestatetest.Member{Key: identtest.Key(n), BoxName: fmt.Sprint("box", n), HouseName: fmt.Sprint("House ", n), Keeper: testAccount(n)})
+	}
+	for _, n := range []byte{4, 5} { // the first adds the third copy, and the second moves it
+		to := BoxList{{ID: identtest.Key(n).BoxID()}}
+		err := p.placeReplica(t.Context(), 77, AffectedOwner{}, to)
+		if got, _ := s.View().Placement(77); err != nil || len(got.Replicas) != 3 || got.Replicas[2].Box != to[0].ID || got.Replicas[2].Role != placement.Learner {
+			t.Fatalf("to box %d: %+v, %v", n, got.Replicas, err)
+		}
+	}
+}
+
 // After a circle split, a user's choice to leave one side removes their files there. That side must
 // accept the choice only with the user's own signature, so that the other side cannot forge it.
 func TestReceiveChoice_LeavingRequiresUserSignature(t *testing.T) {
