@@ -63,6 +63,16 @@ func (pl *placementPlanner) commitPendingSplit(ctx context.Context) (pending boo
 	if m := rep.Membership(); !m.IsMajority(m.FilterReplicasByBox(stays)) {
 		return true, nil
 	}
+	// A leader that has left would go on to propose what the old circle needs, such as dropping this
+	// box's replicas. Those proposals would be committed once it has started its own circle.
+	if _, err := splits[0].SplitBody(); err == nil && isBoxStolenOrSplitOff(splits[0], pl.cfg.Box) {
+		pl.proposer.loopQueue.put(func() {
+			if g := pl.proposer.loop.groupOf(rep); g != nil && g.isLeader() {
+				g.transferLeadership(slices.Sorted(slices.Values(g.membership.FilterReplicasByBox(stays))))
+			}
+		})
+		return true, nil
+	}
 	out, err := pl.proposer.ProposeCommand(ctx, circlestate.Command{RosterChange: &circlestate.RosterChange{Change: splits[0]}})
 	if err == nil {
 		pl.log.Info("proposed circle split", "outcome", string(out.Code))

@@ -106,7 +106,7 @@ type keyRingState struct {
 	newestRing        keyRing
 	newestRingVersion uint64 // version of newestRing in the circle state
 	publicKeys        map[ident.BoxID]hpke.PublicKey
-	isOwnKeyPublished bool // this box has published its current key
+	isOwnKeyPublished bool // this box may be given the vault's key, and has published its current key
 }
 
 func ringName(n uint64) string { return keyRingNamePrefix + "/" + strconv.FormatUint(n, 10) }
@@ -217,6 +217,8 @@ func (v *Vault) createRing(ctx context.Context, n uint64) error {
 	s, err := v.readRingState()
 	if err != nil {
 		return err
+	} else if !s.isOwnKeyPublished { // see distributeSecret
+		return ErrSecretNotReceived
 	}
 	var secret [32]byte
 	crand.Read(secret[:]) // never fails (crypto/rand, Go 1.24)
@@ -251,9 +253,12 @@ func (v *Vault) publishOwnPublicKey(ctx context.Context) error {
 // distributeSecret updates the newest key ring, which holds a copy of the vault's key for each box.
 // It adds an encrypted copy for each box that lacks one, and removes the copies of boxes that have
 // left the circle.
+//
+// A box that has left must not propose a ring. That ring would lack the box's own copy, and would be
+// committed if the box started its own circle while the proposal was waiting.
 func (v *Vault) distributeSecret(ctx context.Context) error {
 	s, err := v.readRingState()
-	if err != nil || s.newestRingNumber == 0 {
+	if err != nil || s.newestRingNumber == 0 || !s.isOwnKeyPublished {
 		return err
 	}
 	next := keyRing{WrappedSecrets: maps.Clone(s.newestRing.WrappedSecrets)}

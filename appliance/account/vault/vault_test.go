@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"redhen/provision/ident/identtest"
+	"redhen/provision/roster"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/fsm/circlestate/circlestatetest"
 )
@@ -94,6 +96,23 @@ func TestVault_UnreceivedGiftGetsNoSecret(t *testing.T) {
 			t.Errorf("at the gift: %v", err)
 		}
 	})
+}
+
+func TestVault_BoxThatSplitsOffProposesNoRing(t *testing.T) {
+	a := newCircle(t)
+	b := admitBox(t, a, false)
+	va, vb := newTestVault(t, a), newTestVault(t, b)
+	testkit.Must(t, errors.Join(vb.publishOwnPublicKey(t.Context()), va.Put(t.Context(), "domain", []byte("token"))))
+	for _, n := range []*circlestatetest.Node{a, b} {
+		n.MustApply(t, circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
+	}
+	body := roster.SplitBody{CircleID: a.View().Roster().Circle(), LeavingBoxes: []roster.BoxRevision{{Box: b.Key.BoxID(), Rev: 2}}, IsVoluntary: true}
+	a.MustApply(t, circlestate.Command{RosterChange: &circlestate.RosterChange{Change: roster.NewSplitChange(body, identtest.Key(102))}})
+	changed := b.CircleChanged() // a rejected command closes it, too
+	testkit.Must(t, vb.distributeSecret(t.Context()))
+	if err := vb.RotateCircleSecret(t.Context()); !errors.Is(err, ErrSecretNotReceived) || b.CircleChanged() != changed {
+		t.Errorf("the box has proposed a ring: %v", err)
+	}
 }
 
 // TestVault_ForgedKeyGetsNoSecret checks that the vault ignores a public key that one box published
