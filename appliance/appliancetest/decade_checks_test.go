@@ -72,7 +72,10 @@ func (d *decade) check(c *decadeCircle, copies int) {
 	d.checkStatus(c, copies)
 	for _, h := range c.houses {
 		for _, k := range datakind.All() {
-			if !c.isSplitOff || k.Split == datakind.Kept {
+			// A box without a replica lists and restores deleted files, but cannot preview them.
+			if _, _, err := h.RaftNode().StateHash(d.sam.account(h.Box).PersonalSpace); err != nil && k == datakind.Trash {
+				continue
+			} else if !c.isSplitOff || k.Split == datakind.Kept {
 				d.sam.want(h.Box, k, datakind.Kept)
 			}
 		}
@@ -178,7 +181,8 @@ func (d *decade) compareAccess(c *decadeCircle, h *decadeHouse) (err error) {
 	for _, s := range readCircleState(d.t, h.Box, circlestate.View.Spaces) {
 		isShared := slices.Contains(d.sharedSpaces(), s.ID)
 		for _, login := range []string{"sam", "robin", "kim", "vera", "otto", h.KeeperLogin} {
-			mayOpen := s.Name == login || isShared && (login == "sam" || slices.Contains(c.members, login))
+			// By default, everyone in the circle may visit a site.
+			mayOpen := s.Name == login || s.Name == "sam-site" || isShared && (login == "sam" || slices.Contains(c.members, login))
 			want(fmt.Sprintf("opening %s as %s", s.Name, login), d.canOpen(h, s, login), mayOpen)
 		}
 	}
@@ -187,7 +191,10 @@ func (d *decade) compareAccess(c *decadeCircle, h *decadeHouse) (err error) {
 
 func (d *decade) canOpen(h *decadeHouse, s circlestate.Space, login string) bool {
 	user := mustAccountID(d.t, h.Box, login)
-	if s.Bucket != nil {
+	if s.Site != nil { // members who may only visit a site or a service cannot open its files
+		site, err := h.Sites().WithServices().ByName(s.Name)
+		return err == nil && site.IsVisibleTo(user)
+	} else if s.Bucket != nil {
 		return worksIf(h.Buckets().Lookup(d.t.Context(), user, s.Name, circlestate.PermissionView)) != ""
 	}
 	return worksIf(h.Space(d.t.Context(), user, s.Name)) != ""

@@ -244,6 +244,7 @@ func (d *decade) stealBox() {
 func (d *decade) splitAndReunite() {
 	h := d.pick(d.houses, d.hasLargeDisk)
 	d.log(h.Name, "splits off")
+	accessKey := d.sam.samples[datakind.AccessKeys].before
 	alone := d.splitOff(h)
 	for _, id := range d.sharedSpaces() {
 		d.sam.box = h.Box
@@ -261,6 +262,12 @@ func (d *decade) splitAndReunite() {
 	d.waitUntil(h.Name+" is back", func() bool { return h.Circle().Roster().Circle() == target.Circle().Roster().Circle() })
 	alone.library[d.newestPath()] = d.library[d.newestPath()]
 	d.library, d.members = alone.library, alone.members
+	d.sam.samples[datakind.AccessKeys].before = accessKey // everyone who knows it is a member again
+	d.sam.settle(target.Box)
+	for _, k := range []*datakind.Kind{datakind.SigningKey, datakind.CircleSecret, datakind.Certificates, datakind.Backups} { // may be replaced again
+		s := d.sam.samples[k]
+		d.waitUntil(k.Name+" work", func() bool { s.before = s.state(target.Box); return s.before != "" })
+	}
 	d.checkHealed()
 }
 
@@ -277,8 +284,12 @@ func (d *decade) splitOff(h *decadeHouse) *decadeCircle {
 	d.waitUntilOpen(alone)
 	for _, k := range datakind.All() {
 		stays, leaves := splitEffects(k, d.origins[k] == h.id)
-		d.sam.want(h.Box, k, leaves)
-		d.expect(k, stays)
+		if d.sam.want(h.Box, k, leaves); stays == datakind.HomeOnly { // until the reunion
+			d.sam.want(d.houses[0].Box, k, stays)
+			d.sam.samples[k].before = string(stays)
+		} else {
+			d.expect(k, stays)
+		}
 	}
 	return alone
 }
@@ -293,7 +304,7 @@ func (d *decade) restoreCircle() {
 	request.Place.BoxName, request.Place.HouseName = d.nextNames()
 	b := restoreOntoNewBox(d.t, d.Env, request.Place.BoxName, d.backup, request)
 	b.HouseName = request.Place.HouseName
-	d.houses = []*decadeHouse{{Box: b, id: b.ID()}}
+	d.houses = []*decadeHouse{{Box: b, id: b.ID(), isRestored: true}}
 	d.waitUntilOpen(&d.decadeCircle)
 	d.expect(datakind.LoginLinks, datakind.Ended)
 	d.checkHealed()

@@ -80,6 +80,7 @@ type decadeHouse struct {
 	*appliancetest.Box
 	id          ident.BoxID // known even while the box is off
 	isBehindNAT bool
+	isRestored  bool // from a backup, so it has encrypted its disk before any other house could help
 }
 
 // decadeCircle is what the story expects of a circle. A split makes a second one for a while.
@@ -155,7 +156,10 @@ func (d *decade) createData(h *decadeHouse) {
 	}
 	d.sam = newSampleOwner(d.t, h.Box, "sam", members...).createSamples()
 	// The sample's own state also changes whenever the secret is encrypted for a new box.
-	d.sam.samples[datakind.CircleSecret].state = func(b *appliancetest.Box) string { return fmt.Sprint(keyRingNames(d.t, b)) }
+	d.sam.samples[datakind.CircleSecret].state = func(b *appliancetest.Box) string {
+		names := keyRingNames(d.t, b)
+		return stateIf(len(names) == 1, fmt.Sprint(names)) // there are two during a rotation
+	}
 	d.sam.recordStates()
 	for _, k := range datakind.All() {
 		d.origins[k] = h.id
@@ -241,6 +245,11 @@ func (d *decade) waitUntilOpen(c *decadeCircle) {
 			if !h.IsOpen() {
 				return fmt.Errorf("%s is not open", h.Name)
 			} else if s := h.DiskLock().BoxStatus(h.id); d.isEncrypted && s.State != want {
+				if s.State == disklock.StateUntested && h.isRestored { // the status asks for a restart
+					time.Sleep(time.Minute)
+					h.Stop()
+					h.Start()
+				}
 				return fmt.Errorf("the disk encryption is %+v, want %s", s, want)
 			}
 		}
