@@ -212,7 +212,7 @@ func (d *decade) stealBox() {
 	d.collectSignatures(h, func(keeper, password string) (int, error) {
 		return at.Circle().DeclareStolen(ctx, h.Name, "", keeper, password)
 	})
-	d.sam.settle(at.Box)
+	d.waitForNewSecrets(at)
 	for _, k := range datakind.All() {
 		switch {
 		case k.IsRevokedAfterTheft() && d.origins[k] == h.id:
@@ -239,6 +239,14 @@ func (d *decade) stealBox() {
 	d.addHouse(h.KeeperLogin, d.diskBytes[h.Name])
 }
 
+// waitForNewSecrets waits until a circle has replaced the secrets that a box outside it knows. After
+// a conflict, the circle replaces them a second time.
+func (d *decade) waitForNewSecrets(at *decadeHouse) {
+	d.sam.settle(at.Box)
+	d.waitUntil("the secrets are new", func() bool { return at.IsOpen() && !at.Gateway().IsSecretRotationDue() })
+	d.sam.settle(at.Box)
+}
+
 // splitAndReunite lets one house be a circle of its own for some months. There, Sam stops sharing
 // with Vera and Robin edits the library. Both sides add files.
 func (d *decade) splitAndReunite() {
@@ -263,7 +271,7 @@ func (d *decade) splitAndReunite() {
 	alone.library[d.newestPath()] = d.library[d.newestPath()]
 	d.library, d.members = alone.library, alone.members
 	d.sam.samples[datakind.AccessKeys].before = accessKey // everyone who knows it is a member again
-	d.sam.settle(target.Box)
+	d.waitForNewSecrets(target)
 	for _, k := range []*datakind.Kind{datakind.SigningKey, datakind.CircleSecret, datakind.Certificates, datakind.Backups} { // may be replaced again
 		s := d.sam.samples[k]
 		d.waitUntil(k.Name+" work", func() bool { s.before = s.state(target.Box); return s.before != "" })
@@ -280,7 +288,8 @@ func (d *decade) splitOff(h *decadeHouse) *decadeCircle {
 	keeper.PostWithPassword("/box/out/own", h.KeeperLogin, "circle", "Ducks").WantText("@own.done|circle=Ducks")
 	d.dropHouse(h)
 	alone := &decadeCircle{houses: []*decadeHouse{h}, library: maps.Clone(d.library), isSplitOff: true}
-	d.sam.settle(h.Box)
+	d.waitForNewSecrets(d.houses[0])
+	d.waitForNewSecrets(h)
 	d.waitUntilOpen(alone)
 	for _, k := range datakind.All() {
 		stays, leaves := splitEffects(k, d.origins[k] == h.id)
