@@ -386,27 +386,28 @@ func (o *sampleOwner) createRunnerToken() verifyFunc {
 	})
 }
 
-// The next four samples concern one account without a box, whose login name is o.name.
+// userName is the login name of the account without a box that the next four samples concern.
+func (o *sampleOwner) userName() string { return o.name + "user" }
 
 func (o *sampleOwner) createAccount() verifyFunc {
-	o.must(o.circle.run(o.box, "account", "add", o.name, "--name", o.name+" Brown"))
-	return o.prints(o.name+" Brown", "account", "list")
+	o.must(o.circle.run(o.box, "account", "add", o.userName(), "--name", o.userName()+" Brown"))
+	return o.prints(o.userName()+" Brown", "account", "list")
 }
 
 func (o *sampleOwner) changePassword() verifyFunc {
 	b := o.circle.boxes[o.box]
-	_, err := boxproc.RunCommand(o.t.Context(), b.BinaryPath, b.StateDir, password+"\n"+o.text+"\n", "account", "password", o.name)
+	_, err := boxproc.RunCommand(o.t.Context(), b.BinaryPath, b.StateDir, password+"\n"+o.text+"\n", "account", "password", o.userName())
 	must(o.t, err)
-	app := o.circle.newApp(o.name, o.text)
-	return func(box int) error { return app.send(box, "PROPFIND", "/dav/"+o.name+"/", "", "Depth", "0").err }
+	app := o.circle.newApp(o.userName(), o.text)
+	return func(box int) error { return app.send(box, "PROPFIND", "/dav/"+o.userName()+"/", "", "Depth", "0").err }
 }
 
 func (o *sampleOwner) readLogEntry() verifyFunc {
-	return o.prints(o.name+" Brown", "log", "--limit", "500")
+	return o.prints(o.userName()+" Brown", "log", "--limit", "500")
 }
 
 func (o *sampleOwner) createResetLink() verifyFunc {
-	link := o.find(o.browser.post(o.box, "/circle/help", "who", o.name, "password", password), `(/reset/[\w-]+)`)
+	link := o.find(o.browser.post(o.box, "/circle/help", "who", o.userName(), "password", password), `(/reset/[\w-]+)`)
 	return o.circle.newVisitor().finds(link, `action="`+link)
 }
 

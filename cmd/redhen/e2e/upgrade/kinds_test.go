@@ -40,6 +40,7 @@ func TestPreviousRelease_EncryptedCircleKeepsEveryKindOfData(t *testing.T) {
 	for _, k := range datakind.All() {
 		isNew := slices.Contains([]*datakind.Kind{
 			datakind.FolderShares, datakind.LibraryShares, datakind.Programs, datakind.ProgramSecrets, datakind.PublicBuckets, datakind.Backups,
+			datakind.ServiceEmails,
 		}, k)
 		if hasSample := slices.ContainsFunc(c.samples, func(s sample) bool { return s.kind == k }); hasSample == isNew {
 			t.Errorf("%s: the kind needs either a sample, or an entry in the list of kinds that the previous release lacks", k.Name)
@@ -74,6 +75,15 @@ func TestPreviousRelease_EncryptedCircleKeepsEveryKindOfData(t *testing.T) {
 func enterOwnNetwork(t *testing.T) bool {
 	if os.Getenv(parentCacheEnvVar) != "" {
 		must(t, publicname.SetUpNamespace(t.TempDir()))
+		// A box encrypts its disk only behind a router, by whose hardware address it knows its home.
+		for _, args := range []string{
+			"link add home type veth peer name router", "link set home up", "link set router up", "address add 192.168.7.2/24 dev home",
+			"route add default via 192.168.7.1", "neighbour add 192.168.7.1 lladdr 02:00:00:00:00:01 dev home",
+		} {
+			if out, err := exec.Command("ip", strings.Fields(args)...).CombinedOutput(); err != nil {
+				t.Fatalf("ip %s: %v: %s", args, err, out)
+			}
+		}
 		return true
 	}
 	if os.Geteuid() != 0 {
