@@ -7,6 +7,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/roster"
+	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -21,5 +22,28 @@ func TestSplit_LeaderThatLeavesHandsOverFirst(t *testing.T) {
 		if found := f.circle.Logs.Find(leaves.Name, "proposed circle split"); len(found) > 0 {
 			f.Errorf("the box still led the circle when it left: %v", found)
 		}
+	})
+}
+
+func TestSplit_WaitingProposalDoesNotReachNewCircle(t *testing.T) {
+	withSpaceFixture(t, "a b c", 3, func(f spaceFixture) {
+		f.upgradeToLevel2()
+		leaves := f.circle.Box("c")
+		f.must(leaves.SubmitCircleSplit(f.ctx, []*raftnodetest.Box{leaves}, []*raftnodetest.Box{leaves}))
+		waitUntil(f.T, f.ctx, "the split", func() bool { return leaves.RosterEntry(leaves).Status == roster.StatusSplitOff })
+		f.circle.Box("a").Stop()
+		f.circle.Box("b").Stop()
+		put := func() error {
+			_, err := leaves.Node.ProposeCommand(f.ctx, circlestate.Command{PutSealedValue: &circlestate.PutSealedValue{Name: "ring", Value: []byte{1}}})
+			return err
+		}
+		waiting := make(chan error)
+		go func() { waiting <- put() }()
+		time.Sleep(time.Second)
+		f.must(leaves.StartOwnCircle(f.ctx))
+		if <-waiting == nil {
+			f.Error("the new circle has committed the proposal")
+		}
+		f.must(put())
 	})
 }

@@ -100,10 +100,11 @@ func (p *entryProposer) proposeAndWait(ctx context.Context, shard ident.ShardID,
 	localResult, cancel := p.registerWaiter(waiterKey{shard, key})
 	defer cancel()
 	wait := minRetryDelay
+	hadDeparted := shard == ident.CircleShard && p.circleReader.hasDeparted(p.cfg.Box)
 	for {
-		res, err := p.proposeOnce(ctx, shard, key, e, localResult)
-		if err == nil {
-			return res, nil
+		res, err := p.proposeOnce(ctx, shard, key, e, localResult, hadDeparted)
+		if err == nil || errors.Is(err, errFormerCircle) {
+			return res, err
 		}
 		if ctx.Err() != nil {
 			return entry.Result{}, p.timeoutError(shard, err)
@@ -141,13 +142,19 @@ func (p *entryProposer) timeoutError(shard ident.ShardID, err error) error {
 	return fmt.Errorf("%w: %w", ErrPartitioned, err)
 }
 
+// errFormerCircle ends a proposal that a box made after it had left its circle, if the box has
+// started its own circle since. The proposal was decided on a state in which the box is an outsider.
+var errFormerCircle = errors.New("the change was meant for the former circle")
+
 // proposeOnce proposes the entry once, to the leader that is currently known.
-func (p *entryProposer) proposeOnce(ctx context.Context, shard ident.ShardID, key string, e entry.Entry, localResult <-chan entry.Result) (entry.Result, error) {
+func (p *entryProposer) proposeOnce(ctx context.Context, shard ident.ShardID, key string, e entry.Entry, localResult <-chan entry.Result, hadDeparted bool) (entry.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, commitAttemptTimeout)
 	defer cancel()
 	leader, err := p.findLeader(ctx, shard)
 	if err != nil {
 		return entry.Result{}, err
+	} else if hadDeparted && leader == p.cfg.Box && !p.circleReader.hasDeparted(leader) {
+		return entry.Result{}, errFormerCircle
 	}
 	leaderChanged := p.watchLeader(shard, leader)
 	remoteReply := make(chan proposeReply, 1)
