@@ -144,8 +144,12 @@ race-circles: ## Run a selection of whole circles under the race detector
 
 SOURCES := raftnode appliance board images provision cmd/redhen/*_test.go
 
+# A test that creates a mount namespace copies the mounts of all other tests, and keeps their file
+# systems running after they have unmounted them. Each test program therefore gets its own mounts.
+OWN_MOUNTS = $(if $(filter 0,$(shell id -u)),-exec 'unshare --mount')
+
 long: ## Run the other simulated circles and slow tests, the quick mutants and 20 power cuts
-	@tests=$$($(SELECT) long $(SOURCES)); GOGC=400 $(GO_TEST) -run "$$tests" $(TEST_FLAGS) -tags long ./raftnode $(call tagged,long,$(SOURCES))
+	@tests=$$($(SELECT) long $(SOURCES)); GOGC=400 $(GO_TEST) $(OWN_MOUNTS) -run "$$tests" $(TEST_FLAGS) -tags long ./raftnode $(call tagged,long,$(SOURCES))
 
 OVERLAY = $(GO) run ./raftnode/raftnodetest/seeded/overlay $(OUT)/overlay
 
@@ -212,7 +216,7 @@ night-mutants: ## Check that the tests catch every mutant; replay 200 power cuts
 	$(SIMULATE) $(NIGHT) -parallel 2 ./raftnode
 
 night-scenarios: ## Simulate a whole day, every kind of disk damage, and rare circle splits
-	$(SIMULATE) $(NIGHT) $(call tagged,night,appliance provision) ./images/disk/card ./images/disk/datadisk
+	$(SIMULATE) $(NIGHT) $(OWN_MOUNTS) $(call tagged,night,appliance provision) ./images/disk/card ./images/disk/datadisk
 
 night-decade: ## Take a circle through ten years with 50 fresh seeds; SEED=7 SEEDS=1 repeats one
 	$(SIMULATE) $(NIGHT) -run '^TestDecade$$' $(CIRCLES) -decade-seed $(or $(SEED),$$(date +%y%m%d)00) -decade-seeds $(or $(SEEDS),50)
