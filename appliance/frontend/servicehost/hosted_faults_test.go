@@ -139,6 +139,23 @@ func TestHosted_SavesNothingWithoutTheLease(t *testing.T) {
 	})
 }
 
+func TestHosted_StaysBlockedUntilItCanWriteTheRunFile(t *testing.T) {
+	withHostedService(t, 2, func(t *testing.T, e hostedEnv) {
+		runFile := filepath.Join(e.oak.StateDir, statedir.ServicesDir, e.service.String()+".run")
+		e.must(os.MkdirAll(filepath.Join(runFile, "obstacle"), 0o700)) // fails the write, even for root
+		e.must(e.tryConsent(e.oak))
+		e.await(e.oak, hosting.StateBlocked, hosting.ProblemBoxDiskFull)
+		for range 200 {
+			time.Sleep(500 * time.Millisecond)
+			if s := e.status(e.oak); s.State != hosting.StateBlocked || s.Problem != hosting.ProblemBoxDiskFull {
+				t.Fatalf("a box that cannot start the program has the status %+v", s)
+			}
+		}
+		e.must(os.RemoveAll(runFile))
+		e.await(e.oak, hosting.StateRunning, "")
+	})
+}
+
 func TestHosted_KeepsTheLeaseWhileTheQuotaIsFull(t *testing.T) {
 	withHostedService(t, 2, func(t *testing.T, e hostedEnv) {
 		e.consent(e.mill, e.oak) // no quota limits Ada on her own box

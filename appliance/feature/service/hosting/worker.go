@@ -3,6 +3,7 @@ package hosting
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -15,6 +16,7 @@ import (
 	"redhen/appliance/feature/service/lease"
 	"redhen/appliance/feature/service/supervisor"
 	"redhen/appliance/feature/service/tunnel"
+	"redhen/board/container"
 	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
 	"redhen/provision/sleep"
@@ -58,6 +60,7 @@ type worker struct {
 	isUnsaved  bool      // the last snapshot failed
 	savedAt    time.Time // when the last successful snapshot began
 	program    Container // nil unless it runs
+	diskErr    error     // why the run file cannot be written
 	// hasReportedUnprepared is set until the lease's agent knows that the box is prepared. A move
 	// would not find the box before that.
 	hasReportedUnprepared bool
@@ -97,14 +100,26 @@ func (w *worker) run() {
 	for w.ctx.Err() == nil {
 		if err := s.Run(w.ctx); err != nil { // the box's disk is full or failing
 			w.log.Error("cannot host the service", "err", err)
-			w.update(func() { w.status.setProblem(StateBlocked, err, ProblemBoxDiskFull) })
-			_ = sleep.For(w.ctx, catchUpInterval) // the loop condition checks the context
+			w.waitForDisk(err)
 		}
 	}
 	standby.Wait()
 	if err := errors.Join(w.copy.closeData(), w.copy.closeImage()); err != nil {
 		w.log.Warn("cannot unmount the disks of the service", "err", err)
 	}
+}
+
+// waitForDisk returns once the box can write its run file again, or the worker is stopped. Until
+// then the box is blocked, and does not compete for a lease that it could not use.
+func (w *worker) waitForDisk(err error) {
+	for err != nil {
+		w.update(func() { w.diskErr = err })
+		if sleep.For(w.ctx, catchUpInterval) != nil {
+			return
+		}
+		err = w.cfg.runFile(w.id).checkWritable()
+	}
+	w.update(func() { w.diskErr = nil })
 }
 
 // wait returns after d, or earlier if ctx is done or wake receives.
@@ -197,6 +212,9 @@ func (w *worker) currentStatus() BoxStatus {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	status := w.status
+	if w.diskErr != nil {
+		status.setProblem(StateBlocked, fmt.Errorf("%w: %w", container.ErrBoxDiskFull, w.diskErr), "")
+	}
 	if status.State == StateReady && w.isStarting.Load() {
 		status.State = StateStarting
 	}
@@ -232,6 +250,17 @@ func (f runFile) Begin(id string) error {
 		return os.Chtimes(string(f), time.Time{}, time.Now())
 	}
 	return atomicfile.Replace(string(f), []byte(id))
+}
+
+// checkWritable returns an error if a new run could not begin. It leaves a current run alone.
+func (f runFile) checkWritable() error {
+	if f.Current() != "" {
+		return nil
+	}
+	if err := f.Begin("test"); err != nil { // too short to count as a run after a power cut
+		return err
+	}
+	return f.End("", false)
 }
 
 func (f runFile) End(string, bool) error { return atomicfile.Remove(string(f)) }
