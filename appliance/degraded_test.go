@@ -34,6 +34,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p/localname"
 	"redhen/provision/statedir"
+	"redhen/provision/testtier"
 	"redhen/provision/testtier/testkit"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
@@ -277,6 +278,7 @@ func (s startEvents) waitUntilOperational(t *testing.T) api.BoxInfo {
 // The cause of a failed start is shown at the usual address, and the box starts on its own once the
 // cause is gone.
 func TestServe_ShowsFallbackPageAfterFailedStart(t *testing.T) {
+	testtier.LongOnly(t)
 	t.Parallel()
 	dir, id := newUsedStateDir(t)
 	for _, name := range []string{".", statedir.RaftLogDir, statedir.ChunksDir, statedir.ShardsDir, statedir.JournalsDir} {

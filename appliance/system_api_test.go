@@ -16,6 +16,7 @@ import (
 	"redhen/appliance/system/power"
 	"redhen/appliance/system/update"
 	"redhen/provision/statedir"
+	"redhen/provision/testtier"
 )
 
 // withLogAndPower gives a box a system log, and sends the action that stops the box to stopped.
@@ -64,6 +65,7 @@ func TestSystemAPI_WorksOnBoxThatCannotStart(t *testing.T) {
 }
 
 func TestSystemPages_WorkOnBoxWithoutKey(t *testing.T) {
+	testtier.LongOnly(t)
 	t.Parallel()
 	dir, _ := newUsedStateDir(t)
 	removeFiles(t, dir, statedir.KeyFile, statedir.BackupKeyFile)

@@ -243,6 +243,7 @@ func (f *rollbackFixture) rollBackBelowWatermark() {
 }
 
 func TestRollback_NoElectionBelowWatermark(t *testing.T) {
+	testtier.LongOnly(t)
 	withRollbackFixture(t, "the third comes back", func(s *rollbackFixture) {
 		s.rollBackBelowWatermark()
 		s.writeFiles(s.boxB, 2, 1)

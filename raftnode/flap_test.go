@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/raftnodetest"
 )
@@ -18,6 +19,7 @@ import (
 // clients poll the listing. A two-way sync client would delete its copy of a file that is missing
 // from even one listing.
 func TestFlappingLink_ListedFilesNeverDisappear(t *testing.T) {
+	testtier.LongOnly(t)
 	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitUntilAllVote(t, ctx, c.AllBoxes(), ident.CircleShard)
 		space := createSpace(t, ctx, c, 2)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/raftnodetest"
@@ -98,6 +99,7 @@ func TestVoterSwap_WaitsUntilChunksAreReplicated(t *testing.T) {
 // vote. From that moment the other two boxes store nothing more, and the writer's box is then taken
 // down.
 func TestVoterSwap_LosesNothingUnderLoad(t *testing.T) {
+	testtier.LongOnly(t)
 	synctest.Test(t, func(t *testing.T) {
 		var c *raftnodetest.Circle
 		var space atomic.Value

@@ -479,6 +479,7 @@ func TestFullDisk_RejectsWritesAndRecovers(t *testing.T) {
 // does not affect the other houses. The full box must reject writes immediately instead of
 // blocking, and must recover without a restart.
 func TestFullDisk_DoesNotAffectOtherHouses(t *testing.T) {
+	testtier.LongOnly(t)
 	for name, leads := range map[string]bool{"follower": false, "leader": true} {
 		t.Run(name, func(t *testing.T) {
 			withThreeHouses(t, raftnodetest.Config{RetainedLogEntries: 2000, CompactionThreshold: 16}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {

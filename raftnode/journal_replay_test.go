@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 	"redhen/raftnode/storage/chunk"
 )
 
@@ -16,6 +17,7 @@ import (
 // has since been deleted and its chunks have been collected. The write must still resolve, and the
 // file must not come back.
 func TestJournal_ReplayedWriteResolvesWithoutItsChunks(t *testing.T) {
+	testtier.LongOnly(t)
 	withGCScenario(t, 78, func(w *gcScenario) {
 		c := w.circle.Box("c")
 		file := filepath.Join(c.Dir(), "journal", w.replicatedSpace.String()+".db")

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -71,6 +72,7 @@ func replicaFailureAt(t *testing.T, ctx context.Context, b *raftnodetest.Box, sh
 }
 
 func TestRepair_FetchesCorruptStateFromPeer(t *testing.T) {
+	testtier.LongOnly(t)
 	for _, circle := range []bool{false, true} {
 		t.Run(map[bool]string{false: "space", true: "circle"}[circle], func(t *testing.T) {
 			withRepairScenario(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {

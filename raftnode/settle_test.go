@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 	"redhen/raftnode"
 	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/raftnodetest"
@@ -39,6 +40,7 @@ func TestWaitSettled_CatchesUpAfterPartition(t *testing.T) {
 }
 
 func TestWaitSettled_WaitsForChunksAndPromotion(t *testing.T) {
+	testtier.LongOnly(t)
 	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		space := createSpace(t, ctx, c, 2)
 		mustPut(t, ctx, c.Box("a"), space, "large", patternBytes(3<<20))

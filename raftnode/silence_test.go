@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/network/transport/transporttest"
@@ -121,6 +122,7 @@ func (f *silenceFixture) absenceOf(name, at string) (a circlestate.Absence) {
 
 // TestSilence_FiveHousesSurviveTwoDeaths lets two holders die one after the other. No keeper acts.
 func TestSilence_FiveHousesSurviveTwoDeaths(t *testing.T) {
+	testtier.LongOnly(t)
 	withSilenceFixture(t, 100*time.Millisecond, "abcde", "", func(f *silenceFixture) {
 		f.Network.Partition([]ident.BoxID{f.Box("a").BoxKey.BoxID()})
 		mustPut(f.T, f.ctx, f.Box("a"), f.space, "journaled", chunkedContent("journaled"))

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/raftnodetest"
@@ -208,6 +209,7 @@ func restoreContent(ctx context.Context, b *raftnodetest.Box, space ident.ShardI
 }
 
 func TestParkedWrites_OfDeletedFiles(t *testing.T) {
+	testtier.LongOnly(t)
 	data := randomBytes(9, smallFileSize+1)
 	remove := func(w freeSpaceFixture, name string) { w.done(w.ownerBox.Remove(w.ctx, w.space, name)) }
 	for _, tc := range []struct {

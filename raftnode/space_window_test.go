@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/raftnodetest"
 )
@@ -40,6 +41,7 @@ func putConcurrently(t *testing.T, ctx context.Context, b *raftnodetest.Box, spa
 // TestWrite_SmallFilesShareRoundTrips checks that concurrent writes of small files share their
 // round trips, whether the content is inline in the log entry or stored as a chunk.
 func TestWrite_SmallFilesShareRoundTrips(t *testing.T) {
+	testtier.LongOnly(t)
 	withCircle(t, []string{"oak", "mill", "hill"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		const trip = 100 * time.Millisecond
 		space, oak, mill := createSpace(t, ctx, c, 3), c.Box("oak"), c.Box("mill")

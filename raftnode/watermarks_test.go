@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 	"redhen/provision/wire"
 	"redhen/raftnode/raftnodetest"
 )
@@ -81,6 +82,7 @@ func TestHeartbeat_ReportsSizesOnlyOnChangeAtLevel2(t *testing.T) {
 }
 
 func TestWatermark_DetectsDiskRollback(t *testing.T) {
+	testtier.LongOnly(t)
 	for _, age := range []string{"lacks files", "lacks the level", "lacks the space"} {
 		t.Run(age, func(t *testing.T) {
 			withCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {

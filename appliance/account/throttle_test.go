@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"redhen/provision/testtier"
 )
 
 // freeGuessesPerAccount is how many guesses one address may make at an account before it has to
@@ -29,6 +31,7 @@ func countHashedGuesses(t *testing.T, guesses int, guess func(i int) error) (n i
 }
 
 func TestThrottle_RejectsMassGuessingBeforeHashing(t *testing.T) {
+	testtier.LongOnly(t)
 	for name, tt := range map[string]struct {
 		guess     func(i int) (name, from string)
 		maxHashed int

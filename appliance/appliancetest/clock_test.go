@@ -11,6 +11,7 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/health/status"
 	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/testtier"
 )
 
 // connectionStatusTo returns the description of the connection to a house from the status report of
@@ -34,6 +35,7 @@ func connectionStatusTo(t *testing.T, b *appliancetest.Box, house string) status
 // clock. While the box reaches no other box, its status must name the clock as the reason, but only
 // for as long as the clock is wrong.
 func TestStatus_ReportsWrongClock(t *testing.T) {
+	testtier.LongOnly(t)
 	disk := filepath.Join(t.TempDir(), "mill")
 	synctest.Test(t, func(t *testing.T) {
 		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})

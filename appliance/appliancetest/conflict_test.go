@@ -16,6 +16,7 @@ import (
 	"redhen/appliance/frontend/dav"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -136,6 +137,7 @@ func savesText(operation string) bool { return slices.Contains(davOperations[:6]
 // one in a partitioned house and one in the other houses. Afterwards, the last text that each side
 // saved must be in some folder in every house. Only the owner of the file may be notified.
 func TestConflict_EveryAcknowledgedWriteStaysVisible(t *testing.T) {
+	testtier.LongOnly(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := appliancetest.New(t, appliancetest.Config{})
 		box := func(name string) davClient {

@@ -146,6 +146,7 @@ func TestLogOutElsewhere_OffersToRemovePasskeys(t *testing.T) {
 }
 
 func TestPurge_LeavesNoTraceWithinADay(t *testing.T) {
+	testtier.LongOnly(t)
 	withWebCircle(t, []string{"anna", "bela"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		t, mill := v.t, boxes[0]
 		const secret = "a small file with a secret in it"

@@ -11,9 +11,11 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/provision/atomicfile"
 	"redhen/provision/statedir"
+	"redhen/provision/testtier"
 )
 
 func TestLogout_DuringPartitionReachesEveryBox(t *testing.T) {
+	testtier.LongOnly(t)
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		login := func() string {
 			token, _, err := c.oak.Authenticator().Login(t.Context(), "zoe", appliancetest.PasswordFor("zoe"))

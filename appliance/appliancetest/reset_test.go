@@ -6,11 +6,13 @@ import (
 	"time"
 
 	"redhen/appliance/circle"
+	"redhen/provision/testtier"
 )
 
 // TestReset_RetiredBoxJoinsAsNewBox checks that a retired box that stays switched on does not ask
 // to rejoin. After a reset, the box must be able to join its former circle like any new box.
 func TestReset_RetiredBoxJoinsAsNewBox(t *testing.T) {
+	testtier.LongOnly(t)
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		c.hill.MustWrite("carl", "/before.txt", []byte("before"))
 		if err := c.hill.Appliance.FactoryReset(); !errors.Is(err, circle.ErrAlreadyInCircle) {

@@ -10,6 +10,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/frontend/page/pagetest"
+	"redhen/provision/testtier"
 )
 
 // TestStolen_RevokesAndQueuesCredentials covers a thief who uses a box before anyone notices that
@@ -17,6 +18,7 @@ import (
 // hashes must stop working. The affected users must be notified, and a keeper revokes the remaining
 // credentials.
 func TestStolen_RevokesAndQueuesCredentials(t *testing.T) {
+	testtier.LongOnly(t)
 	withWebCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		t, ctx, mill, oak, elm := v.t, v.t.Context(), boxes[0], boxes[1], boxes[2]
 		v.WaitSettled()

@@ -15,6 +15,7 @@ import (
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/pair"
+	"redhen/provision/testtier"
 	"redhen/provision/wire"
 )
 
@@ -45,6 +46,7 @@ func libp2pProtocols() []string {
 // protocol. While no ticket is open, it must not even be able to connect. While a ticket is open,
 // it may use only the pairing protocol.
 func TestProtocols_RefuseUnknownPeer(t *testing.T) {
+	testtier.LongOnly(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
 		oak := w.StartBox("oak", "Oak Street", w.Net.AddMachine())

@@ -120,6 +120,7 @@ func TestUpload_SurvivesCrashOfAnotherHouse(t *testing.T) {
 // must store the file and report a single copy. The file must reach the other houses automatically
 // once the uplink is back.
 func TestUpload_SurvivesUplinkOutage(t *testing.T) {
+	testtier.LongOnly(t)
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		body := randomBytes(7, 10<<20)
 		s := startUpload(c.hill, "/film.mp4", body, 1<<20)

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"redhen/provision/testtier"
 )
 
 // fakeBroadcomRadio is a Raspberry Pi's radio next to a router named Home. It uses the real
@@ -111,6 +113,7 @@ func TestManager_FallsBackFromChipToHost(t *testing.T) {
 // A network that cannot be joined is reported within a minute, and does not cause a reload of the
 // driver every few minutes for ever.
 func TestManager_LimitsDriverReloads(t *testing.T) {
+	testtier.LongOnly(t)
 	for _, c := range []struct {
 		router      string
 		isPi400     bool

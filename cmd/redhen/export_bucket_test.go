@@ -14,6 +14,7 @@ import (
 
 	"redhen/appliance"
 	"redhen/appliance/frontend/api"
+	"redhen/provision/testtier"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 )
@@ -60,6 +61,7 @@ func putKeysAsObjects(ctx context.Context, space *raftnode.Space, keys []string)
 }
 
 func TestExport_WritesEveryObjectOfABucket(t *testing.T) {
+	testtier.LongOnly(t)
 	keys := []string{"a", "a/", "a/b", "a//b", "a/../b", "../b", "/b", ".", "zero\x00", strings.Repeat("k", catalog.MaxObjectKeyLen)}
 	for i := range catalog.MaxObjectPage + 1 {
 		keys = append(keys, fmt.Sprint("data/", i))

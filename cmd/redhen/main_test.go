@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 
 func TestScripts(t *testing.T) { runScripts(t, "testdata") }
 
-func TestScripts_WithSeveralBoxes(t *testing.T) {
+func TestScripts_Slow(t *testing.T) {
 	testtier.LongOnly(t)
 	runScripts(t, "testdata/long")
 }

@@ -17,6 +17,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/pair/ticket"
+	"redhen/provision/testtier"
 )
 
 var updateGolden = flag.Bool("update", false, "write testdata/cards/*.want")
@@ -187,6 +188,7 @@ func TestImport_MergesAllFilesAndWipes(t *testing.T) {
 // TestImport_SurvivesPowerCutAtEveryWrite cuts the power at each write in turn. Every sector that
 // was not synced keeps either its old or its new content.
 func TestImport_SurvivesPowerCutAtEveryWrite(t *testing.T) {
+	testtier.LongOnly(t)
 	card := testGiftCardFiles(t)
 	uninterrupted := newFakeDevice(card)
 	want := mustImportAndWipe(t, uninterrupted).Settings

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 	"redhen/provision/wire"
 )
 
@@ -94,6 +95,7 @@ func TestReplay_MatchesStepwiseApply(t *testing.T) {
 // TestHead_DetectsAlteredChain checks that omitting, moving, repeating or truncating changes always
 // alters the head hash or invalidates the chain.
 func TestHead_DetectsAlteredChain(t *testing.T) {
+	testtier.LongOnly(t)
 	for seed := range uint64(5) {
 		changes := randomChain(t, seed, 12)
 		want, err := replayHead(changes)

@@ -26,6 +26,7 @@ func (u *browserUser) confirmInheritance() *browserUser {
 }
 
 func TestInheritance_CompletesAfterThirtyDays(t *testing.T) {
+	testtier.LongOnly(t)
 	runInCircle(t, 3, func(t *testing.T, w *testEnv) {
 		ada := w.logIn("ada", w.oak) // her browser stays open
 		zoe, bert, carl := w.logIn("zoe", w.oak), w.logIn("bert", w.mill), w.logIn("carl", w.hill)

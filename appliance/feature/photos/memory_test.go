@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"redhen/appliance/feature/photos"
+	"redhen/provision/testtier"
 )
 
 // TestLibrary_MemoryPerPhoto guards the budget of 100 MiB for a box with 250,000 photos.
 func TestLibrary_MemoryPerPhoto(t *testing.T) {
+	testtier.LongOnly(t)
 	const count, maxKeptBytes, maxRebuildBytes = 7_800, 290, 210
 	d, dir := newLargeLibrary(t, count)
 	d.Library = photos.New(photos.Config{ThumbnailDir: dir})

@@ -21,6 +21,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/media/filetype"
+	"redhen/provision/testtier"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 )
@@ -216,6 +217,7 @@ func FuzzAGuestsNameIsAFolderThatIsSeen(f *testing.F) {
 }
 
 func TestGuestUpload_ResumesAfterRestart(t *testing.T) {
+	testtier.LongOnly(t)
 	runInCircle(t, 3, func(c *testEnv) {
 		p := c.oak.LoggedInBrowser("ada").PostForm("/links/ask", "space", c.albumName)
 		may := c.newGuest(c.oak, testLink{p.Matches(`>http://localhost(/s/\w+)</textarea>`)[0], p.FinalPath}, "May")

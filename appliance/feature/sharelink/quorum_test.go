@@ -74,6 +74,7 @@ func TestCreate_CountsAsQuorumContact(t *testing.T) {
 // also checks that a revocation at a partitioned house takes effect everywhere once the house
 // reconnects, even after a power cut.
 func TestRevoke_DuringPartition(t *testing.T) {
+	testtier.LongOnly(t)
 	runInCircle(t, 3, func(c *testEnv) {
 		ada := c.oak.LoggedInBrowser("ada")
 		revokedAtOak, revokedAtHill, third, fourth := c.createLink(ada), c.createLink(ada), c.createLink(ada), c.createLink(ada)

@@ -47,6 +47,7 @@ func (te *testEnv) crawl(br *appliancetest.Browser, l testLink) map[string]paget
 }
 
 func TestVisit_ExposesOnlySharedContent(t *testing.T) {
+	testtier.LongOnly(t)
 	runInCircle(t, 1, func(c *testEnv) {
 		ada := c.oak.LoggedInBrowser("ada")
 		c.putFile("ada", "/Private/diary.txt", []byte("PRIVATE words"))

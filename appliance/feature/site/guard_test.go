@@ -8,11 +8,13 @@ import (
 
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
+	"redhen/provision/testtier"
 	"redhen/raftnode/storage/chunk"
 	"redhen/raftnode/storage/manifest"
 )
 
 func TestGuardedStore_EnforcesLimitsOnEveryOperation(t *testing.T) {
+	testtier.LongOnly(t)
 	ctx, none := t.Context(), space.WriteOptions{}
 	g := editorGuardedStore{stagingFileFilter: stagingFileFilter{spacetest.New(t)}, checkEditor: func() error { return nil }}
 	fs := space.New(space.Config{Store: g, Account: "ada"})

@@ -15,6 +15,7 @@ import (
 	"redhen/appliance/files/space/spacetest"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 )
 
 // fakeSpaces holds spaces by name. Every account sees the same spaces.
@@ -246,6 +247,7 @@ func TestPut_ConcurrentEditCreatesConflictCopy(t *testing.T) {
 }
 
 func TestPut_StreamsInBoundedMemory(t *testing.T) {
+	testtier.LongOnly(t)
 	d := newTestServer(t)
 	var peakHeap, reads uint64
 	w := d.serveDirect("PUT", "/big", &hookReader{96 << 20, func() {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"redhen/appliance/i18n"
+	"redhen/provision/testtier"
 )
 
 // fakeDeSEC imitates the account API of desec.io (desec-io/desec-stack, docs/auth/account.rst). It
@@ -179,6 +180,7 @@ func TestUseExistingAccount_CreatesToken(t *testing.T) {
 // TestManager_BacksOffAfterFailures checks that a failing provider is not retried every 20 seconds,
 // and that a delay that the provider requests is respected.
 func TestManager_BacksOffAfterFailures(t *testing.T) {
+	testtier.LongOnly(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestEnv(t)
 		w.setDomain()

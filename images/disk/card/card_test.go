@@ -184,6 +184,7 @@ func TestWriteFile_RejectsInvalidNames(t *testing.T) {
 }
 
 func TestMakeFAT_IsReproducible(t *testing.T) {
+	testtier.LongOnly(t)
 	var sums [2][32]byte
 	for i := range sums {
 		x := layout.PartitionExtent(layout.BootPartitionNumber)

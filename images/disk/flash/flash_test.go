@@ -20,6 +20,7 @@ import (
 	"redhen/images/disk/card"
 	"redhen/images/layout"
 	"redhen/provision/bootconfig"
+	"redhen/provision/testtier"
 )
 
 // refusalMessage returns the message of a [RefusedError], or "" if err is nil.
@@ -192,6 +193,7 @@ func TestOpenImage_RejectsForeignImages(t *testing.T) {
 }
 
 func TestDecompressXZ_RoundTripsAndRejectsTruncation(t *testing.T) {
+	testtier.LongOnly(t)
 	want := bytes.Repeat([]byte("redhen"), 100_000)
 	var packed bytes.Buffer
 	w, err := xz.NewWriter(&packed)

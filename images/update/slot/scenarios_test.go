@@ -11,6 +11,7 @@ import (
 	"testing/fstest"
 
 	"redhen/images/layout"
+	"redhen/provision/testtier"
 )
 
 // firmwareModel models the firmware or boot loader of a board.
@@ -269,6 +270,7 @@ func loaderForRelease(s *scenario, at layout.Slot, r fakeRelease) Loader {
 // Whatever releases a box gets, and whenever its power is cut, it returns to a working release by
 // itself, and the next good release boots.
 func TestScenarios_AlwaysRecoverToWorkingRelease(t *testing.T) {
+	testtier.LongOnly(t)
 	for _, board := range layout.Boards() {
 		t.Run(string(board), func(t *testing.T) {
 			t.Parallel()

@@ -17,6 +17,7 @@ import (
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/mainline"
 	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/testtier"
 	"redhen/provision/testtier/testkit"
 )
 
@@ -271,6 +272,7 @@ func TestObserved_FollowsAddressWithinOneCall(t *testing.T) {
 
 // The test makes the calls of a box with an open gift for two hours, and projects them to a day.
 func TestClient_DailyTraffic(t *testing.T) {
+	testtier.LongOnly(t)
 	t.Run("reachable", func(t *testing.T) { testDailyTraffic(t, false) })
 	t.Run("blocked", func(t *testing.T) { testDailyTraffic(t, true) })
 }

@@ -267,6 +267,7 @@ func TestDHTFallback_UsedOnlyWhenNeededAndEnabled(t *testing.T) {
 // leads to the inviting box at its new address, although no box is reachable from the internet and
 // all addresses in the invitation are stale.
 func TestDHTFallback_FindsInviterFromStaleTicket(t *testing.T) {
+	testtier.LongOnly(t)
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		n.StartPublicDHT(t, 25)

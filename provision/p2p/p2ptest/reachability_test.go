@@ -11,11 +11,13 @@ import (
 
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/p2p/portmap"
+	"redhen/provision/testtier"
 )
 
 // TestReachability_DiagnosesObstacle checks that a box determines whether it is reachable from the
 // internet and, if not, why. The other boxes must learn the same from its signed record.
 func TestReachability_DiagnosesObstacle(t *testing.T) {
+	testtier.LongOnly(t)
 	home := func(nat NATType, m PortMapPolicy, udp bool) func(*Network) *Machine {
 		return func(n *Network) *Machine {
 			r := n.AddRouter(nat)

@@ -140,6 +140,7 @@ func TestLink_FailsOverToAnotherRelay(t *testing.T) {
 }
 
 func TestLink_DetectsAndRecoversFromUnpluggedCable(t *testing.T) {
+	testtier.LongOnly(t)
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{OneWayLatency: 20 * time.Millisecond, PacketLossRate: 0.01})
 		relay, a, b, ra, _ := startTwoHomesAndRelay(t, n, PortRestricted, PortRestricted)
@@ -218,6 +219,7 @@ func TestLink_WorksOnLANWithoutInternet(t *testing.T) {
 // TestHeartbeat_SurvivesSaturatedUplink checks that heartbeats still get through a slow uplink that
 // is saturated, so that a busy connection is not mistaken for a dead one.
 func TestHeartbeat_SurvivesSaturatedUplink(t *testing.T) {
+	testtier.LongOnly(t)
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		_, a, b, ra, _ := startTwoHomesAndRelay(t, n, PortRestricted, PortRestricted)

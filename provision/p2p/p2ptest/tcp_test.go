@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"redhen/provision/p2p"
+	"redhen/provision/testtier"
 )
 
 // TestLink_UpgradesFromTCPWhenUDPIsUnblocked checks that a box that could connect only over TCP
 // does not stay on TCP. Once UDP works, the box learns its public address and its relayed links
 // become direct.
 func TestLink_UpgradesFromTCPWhenUDPIsUnblocked(t *testing.T) {
+	testtier.LongOnly(t)
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		hotel := n.AddRouter(PortRestricted)

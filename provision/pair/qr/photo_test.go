@@ -16,6 +16,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"redhen/provision/testtier"
 )
 
 // fakeCamera simulates a phone that photographs a QR code from some angle and in some light.
@@ -181,6 +183,7 @@ func TestDecode_DataResemblingFinderPattern(t *testing.T) {
 // TestDecode_LargePhoto simulates phones with twelve megapixels or more, which have a finer sensor
 // behind the same lens.
 func TestDecode_LargePhoto(t *testing.T) {
+	testtier.LongOnly(t)
 	small, err := jpeg.Decode(bytes.NewReader(defaultCamera().takePhoto(t, mustEncode(t, longestTicketLink))))
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 	"redhen/raftnode/storage/kv"
 )
 
@@ -245,6 +246,7 @@ func TestBranchWrites_AreIdempotent(t *testing.T) {
 // content that was written to the merged copy survives as a file, as an old version or in the
 // trash.
 func TestBranchWrites_LoseNoContent(t *testing.T) {
+	testtier.LongOnly(t)
 	for seed := range uint64(20) {
 		both := randomHistory(t, seed, 40, 1000)
 		s := newTestSpace(t)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 	"redhen/raftnode/storage/kv"
 )
 
@@ -208,6 +209,7 @@ func randomHistory(t testing.TB, seed uint64, writes int, step int64) []Write {
 // Whatever three partitioned boxes do, every content that one of them accepted ends up as a file
 // version or in the trash.
 func TestApply_LosesNoContent(t *testing.T) {
+	testtier.LongOnly(t)
 	for seed := range uint64(60) {
 		log := randomHistory(t, seed, 150, 1000)
 		state := kv.NewLayer(kv.EmptyReader{})
@@ -232,6 +234,7 @@ func TestApply_LosesNoContent(t *testing.T) {
 // The same writes produce the same state whether they are applied directly, over a stack of layers,
 // from their encodings, or twice each.
 func TestApply_IsIndependentOfBatching(t *testing.T) {
+	testtier.LongOnly(t)
 	for seed := range uint64(20) {
 		log := randomHistory(t, seed, 120, 8*millisPerDay/100)
 		want := kv.NewLayer(kv.EmptyReader{})
@@ -271,6 +274,7 @@ func TestApply_IsIndependentOfBatching(t *testing.T) {
 
 // After a year, only the rows of live files and directories remain.
 func TestPurge_LeavesOnlyLiveData(t *testing.T) {
+	testtier.LongOnly(t)
 	for seed := range uint64(10) {
 		s := newTestSpace(t)
 		for i, w := range randomHistory(t, seed, 150, 1000) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"redhen/provision/testtier"
 	"redhen/raftnode/storage/kv"
 )
 
@@ -173,6 +174,7 @@ func TestUpgrade_ConvertsNamesInBatches(t *testing.T) {
 // must succeed is rejected. A digest never identifies two different trees, even if some writes are
 // left out. A month later, no retained data remains.
 func TestUpgrade_PreservesInvariantsInRandomHistories(t *testing.T) {
+	testtier.LongOnly(t)
 	for seed := range uint64(12) {
 		log, trees := randomHistory(t, seed, 100, 1000), map[Digest]string{}
 		for _, leftOut := range []int{-1, 60, 75} {

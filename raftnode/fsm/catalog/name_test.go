@@ -11,6 +11,8 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/text/cases"
+
+	"redhen/provision/testtier"
 )
 
 func TestFoldLevel1_IgnoresCase(t *testing.T) {
@@ -60,6 +62,7 @@ func TestFoldLevel2_TableIsUnchanged(t *testing.T) {
 
 // A listing that starts after ListCursorBefore(name) begins with the entry that occupies the name.
 func TestListCursorBefore_DirectlyPrecedesName(t *testing.T) {
+	testtier.LongOnly(t)
 	check := func(name string) {
 		t.Helper()
 		from := foldNameLevel1(ListCursorBefore(name))

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"redhen/provision/testtier"
 	"redhen/raftnode/storage/kv"
 )
 
@@ -55,6 +56,7 @@ func TestRepair_RebuildsFromRemainingRows(t *testing.T) {
 // Whichever rows are missing or outdated, the tables are consistent after Repair and stay
 // consistent under further writes.
 func TestRepair_HandlesMissingAndOutdatedRows(t *testing.T) {
+	testtier.LongOnly(t)
 	for seed := range uint64(60) {
 		log, rnd := randomHistory(t, seed, 150, int64(seed%3)*millisPerDay/2), rand.New(rand.NewPCG(seed, 3))
 		state := kv.NewLayer(kv.EmptyReader{})

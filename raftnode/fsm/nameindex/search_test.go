@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"redhen/provision/testtier"
 	"redhen/provision/testtier/testkit"
 	"redhen/provision/text/collation"
 	"redhen/raftnode/fsm/catalog"
@@ -147,6 +148,7 @@ var seedCount = flag.Uint64("seeds", 3, "the stories of TestSearch_MatchesFullSc
 // whether the index was built from an earlier state of the space, a later state or a state whose
 // history has diverged.
 func TestSearch_MatchesFullScan(t *testing.T) {
+	testtier.LongOnly(t)
 	for seed := range *seedCount {
 		s, hits := newTestSpace(t, seed, 1+seed%2), 0
 		s.populate(25, 400)

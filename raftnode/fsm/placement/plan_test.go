@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 )
 
 // parseBoxes parses a list such as "a@Oak b@Mill", which means box a in house Oak and box b in
@@ -337,6 +338,7 @@ func shuffled[T any](rng *rand.Rand, list []T) []T {
 }
 
 func TestPlan_KeepsInvariantsUnderRandomEvents(t *testing.T) {
+	testtier.LongOnly(t)
 	for seed := range uint64(60) {
 		c := newSimCircle(seed)
 		for step := range 30 {

@@ -11,6 +11,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2papi"
+	"redhen/provision/testtier"
 	"redhen/raftnode/network/transport"
 )
 
@@ -40,6 +41,7 @@ func (e *natEnv) waitForUsage(ok func(lineUsage) bool) {
 }
 
 func TestStriping_FillsLossyLineBetweenTwoNATs(t *testing.T) {
+	testtier.LongOnly(t)
 	synctest.Test(t, func(t *testing.T) {
 		e := newNATEnv(t, lossyTestLine(), false)
 		upload := e.startUpload()
@@ -60,6 +62,7 @@ func TestStriping_FillsLossyLineBetweenTwoNATs(t *testing.T) {
 // bottleneck that drops packets without delaying them. With an even shorter queue, one connection
 // would lose so many packets that the trial might never begin.
 func TestStriping_BacksOffAtShallowQueue(t *testing.T) {
+	testtier.LongOnly(t)
 	synctest.Test(t, func(t *testing.T) {
 		const handshakeBytes, maxIdleBytes = 150_000, 200_000
 		e := newNATEnv(t, testLine{bitsPerSecond: 5e6, rtt: 50 * time.Millisecond, queue: 10 * time.Millisecond}, false)
@@ -129,6 +132,7 @@ func TestStriping_DeliversToLateReader(t *testing.T) {
 }
 
 func TestStriping_ResumesAfterAddressChange(t *testing.T) {
+	testtier.LongOnly(t)
 	synctest.Test(t, func(t *testing.T) {
 		e := newNATEnv(t, lossyTestLine(), false)
 		e.startUpload()

@@ -152,6 +152,7 @@ func TestJournal_ConfirmedWritesSurvivePowerCuts(t *testing.T) {
 // TestJournal_SurvivesPowerCutDuringRewrite checks that confirmed writes also survive a power cut
 // while the file is being rewritten.
 func TestJournal_SurvivesPowerCutDuringRewrite(t *testing.T) {
+	testtier.LongOnly(t)
 	for cut := 1; cut < 30; cut++ {
 		d := vfstest.New(uint64(cut))
 		j, err := Open(d, testCopyPaths(testJournalPath), discardLogger())
@@ -283,6 +284,7 @@ func TestJournal_FullDiskRejectsWritesWithoutLoss(t *testing.T) {
 // TestOpen_DetectsCorruption flips the same bit of confirmed data in all copies. Open must either
 // report damage or lose nothing.
 func TestOpen_DetectsCorruption(t *testing.T) {
+	testtier.LongOnly(t)
 	d := vfstest.New(1)
 	j := openTestJournal(t, d, testJournalPath)
 	for n := range uint64(4) {

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"redhen/provision/statedir"
+	"redhen/provision/testtier"
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
@@ -165,6 +166,7 @@ func runPowerCutRounds(t *testing.T, seed uint64, rounds int) {
 // TestStore_ChunksAndLeasesSurvivePowerCuts checks that confirmed chunks and leases survive
 // repeated power cuts at any operation, and that the store never returns data that was not stored.
 func TestStore_ChunksAndLeasesSurvivePowerCuts(t *testing.T) {
+	testtier.LongOnly(t)
 	for seed := range uint64(60) {
 		runPowerCutRounds(t, seed, 5)
 	}

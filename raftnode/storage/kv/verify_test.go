@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	bolt "go.etcd.io/bbolt"
+
+	"redhen/provision/testtier"
 )
 
 // populatedStateFile returns the bytes of a state file of a few hundred pages, including branch and
@@ -46,6 +48,7 @@ func populatedStateFile(t testing.TB) ([]byte, [32]byte) {
 // TestOpen_BitFlipsAreDetectedOrHarmless flips bits throughout a file. Open must either return
 // [ErrDamaged] or yield the original records.
 func TestOpen_BitFlipsAreDetectedOrHarmless(t *testing.T) {
+	testtier.LongOnly(t)
 	b, want := populatedStateFile(t)
 	rnd := rand.New(rand.NewPCG(3, 4))
 	found := 0

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"testing"
 
+	"redhen/provision/testtier"
 	"redhen/raftnode/storage/chunk"
 )
 
 // TestWalk_VisitsEveryChunk checks that Walk visits exactly the chunks that Build has stored.
 func TestWalk_VisitsEveryChunk(t *testing.T) {
+	testtier.LongOnly(t)
 	for _, n := range testFileSizes {
 		m := newMemChunkStore()
 		c := mustBuild(t, m, randomBytes(n))
@@ -59,6 +61,7 @@ func TestWalk_ReportsUnreadableHashLists(t *testing.T) {
 }
 
 func TestWalk_CanStopAtAnyChunk(t *testing.T) {
+	testtier.LongOnly(t)
 	m := newMemChunkStore()
 	c := mustBuild(t, m, randomBytes((MaxHashesInContent+2)*chunk.MaxSize))
 	for stop := range MaxHashesInContent + 3 {

@@ -87,6 +87,7 @@ func TestReader_PrefetchesOneChunk(t *testing.T) {
 }
 
 func TestReader_RetriesFailedFetch(t *testing.T) {
+	testtier.LongOnly(t)
 	errInjected := errors.New("dark house")
 	m, want := newMemChunkStore(), randomBytes((MaxHashesInContent+1)*chunk.MaxSize)
 	c := mustBuild(t, m, want)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 	"redhen/raftnode/storage/vfs/vfstest"
 )
 
@@ -118,6 +119,7 @@ func newMultiSegmentDisk(t *testing.T, seed uint64, clean bool) (*vfstest.Disk, 
 // Open must report each flip as damage, except in the very last batch. A log that Open accepts must
 // contain everything that was acknowledged before that batch.
 func TestOpen_DetectsBitFlipsInNeededBatches(t *testing.T) {
+	testtier.LongOnly(t)
 	for _, clean := range []bool{true, false} {
 		d, w := newMultiSegmentDisk(t, 3, clean)
 		for _, p := range neededBatchRanges(t, d) {

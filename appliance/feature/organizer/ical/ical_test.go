@@ -11,6 +11,7 @@ import (
 
 	"redhen/appliance/feature/organizer/contentline"
 	"redhen/appliance/feature/organizer/rrule"
+	"redhen/provision/testtier"
 )
 
 // parseCompactCalendar parses space-separated lines as an event. A "|" starts another event with
@@ -83,6 +84,7 @@ func TestEvent_ExpensiveRulesStopAndReportIncomplete(t *testing.T) {
 // TestTimeZone_EmbeddedRulesMatchIANAZone uses the Outlook sample file, whose zone has an unknown
 // name and the rules of New York.
 func TestTimeZone_EmbeddedRulesMatchIANAZone(t *testing.T) {
+	testtier.LongOnly(t)
 	file, err := os.ReadFile("../testdata/outlook.ics")
 	if err != nil {
 		t.Fatal(err)
@@ -151,6 +153,7 @@ func FuzzTimesTouchTheirSpan(f *testing.F) {
 }
 
 func TestExpansionBudget_LimitsAllEventsTogether(t *testing.T) {
+	testtier.LongOnly(t)
 	read := func(rule string) *Event {
 		e, err := ParseEvent(parseCompactCalendar("DTSTART:19900101T100000Z RRULE:"+rule), &ZoneCache{})
 		if err != nil {

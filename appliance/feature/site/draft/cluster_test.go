@@ -1,3 +1,5 @@
+//go:build long
+
 package draft_test
 
 import (

@@ -6,6 +6,7 @@ import (
 
 	"redhen/appliance/feature/organizer"
 	"redhen/appliance/files/space"
+	"redhen/provision/testtier"
 )
 
 func TestItem_RoundTripsUnchanged(t *testing.T) {
@@ -65,6 +66,7 @@ func TestPut_InvalidItemReportsPrecondition(t *testing.T) {
 }
 
 func TestMultiget_ReturnsLargeVCardsInFull(t *testing.T) {
+	testtier.LongOnly(t)
 	a := newTestClient(t)
 	photo := "PHOTO;ENCODING=b:" + strings.Repeat(strings.Repeat("QUJD", 18)+"\r\n ", 120_000) + "QQ=="
 	a.createItem(personalAddressBook+"a.vcf", vCardObject("a", photo))

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"redhen/provision/testtier"
 )
 
 var testZone = time.FixedZone("", 7200)
@@ -119,6 +121,7 @@ func TestArchive_SanitizesAndDeduplicatesNames(t *testing.T) {
 // TestArchive_SupportsMoreThan65535Files checks an archive with more entries than the original zip
 // format of 1989 can count.
 func TestArchive_SupportsMoreThan65535Files(t *testing.T) {
+	testtier.LongOnly(t)
 	const fileCount = 66_000
 	_, r := buildZip(t, func(f *Folder) {
 		for i := range fileCount {

@@ -21,6 +21,7 @@ import (
 func TestMain(m *testing.M) { os.Exit(testtier.RunSimulations(m)) }
 
 func TestMigration_ResumesAfterEveryOperation(t *testing.T) {
+	testtier.LongOnly(t)
 	for n, interrupted := 1, true; interrupted && !t.Failed(); n++ {
 		interrupted = false
 		t.Run(fmt.Sprint(n), func(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 	"redhen/appliance/feature/importer"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page/pagetest"
+	"redhen/provision/testtier"
 	"redhen/raftnode/fsm/catalog"
 )
 
@@ -95,6 +96,7 @@ func formFieldValue(body, name string) string {
 }
 
 func TestAlbum_MemberActionsAndPermissions(t *testing.T) {
+	testtier.LongOnly(t)
 	runWithOneBox(t, func(t *testing.T, ada, bert, carl *testBrowser) {
 		name := ada.shareAlbum("Sommer an der Küste", []string{"/a.jpg"}, bert)
 		grid, photo := "/albums/"+name, "/photo/"+name+"/a.jpg"
