@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -66,9 +67,13 @@ func TestOIDC_OpenIDClientSurvivesFire(t *testing.T) {
 
 // serveOpenIDClientApp returns the URL of the app, whose packages "make setup-night" installs.
 func serveOpenIDClientApp(t *testing.T) string {
+	const packages = "../../../../out/node/node_modules"
+	if _, err := os.Stat(packages + "/openid-client"); err != nil {
+		t.Fatalf("%v; make setup-night installs it", err)
+	}
 	mux := http.NewServeMux()
 	mux.Handle("/", http.FileServer(http.Dir("testdata/openid-client")))
-	mux.Handle("/npm/", http.StripPrefix("/npm", http.FileServer(http.Dir("../../../../out/node/node_modules"))))
+	mux.Handle("/npm/", http.StripPrefix("/npm", http.FileServer(http.Dir(packages))))
 	mux.HandleFunc("/issuer", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, webUIOrigin) })
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)

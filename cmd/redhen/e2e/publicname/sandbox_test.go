@@ -86,10 +86,15 @@ func (u *browserUser) findElement(xpath string) webdriver.Element {
 	return e
 }
 
+// clickText clicks a link or button. The caller must wait for the next page: WebKit's driver can
+// answer a click that leads to another host with "unknown error".
 func (u *browserUser) clickText(label string) {
 	u.t.Helper()
 	u.waitForText(label)
-	u.must(u.findElement(`//main//*[self::a or self::button][normalize-space()="` + label + `"]`).Click())
+	err := u.findElement(`//main//*[self::a or self::button][normalize-space()="` + label + `"]`).Click()
+	if !webdriver.HasErrorCode(err, "unknown error") {
+		u.must(err)
+	}
 }
 
 // checkProbePassed waits until the probe page has finished, and checks that all of its checks
@@ -122,11 +127,11 @@ func (u *browserUser) checkSiteSandbox(otherSession string) {
 	u.must(u.Navigate(site + sandboxprobe.EscapeAttempt{CircleOrigin: webUIOrigin, PrivateImagePath: privateImagePath, NeighbourSiteURL: neighbour, OtherUserLogin: "gina", OtherUserPassword: password, OtherUserSessionToken: otherSession}.RelativeURL()))
 	u.checkProbePassed()
 	u.must(u.Navigate(webUIOrigin + "/me"))
-	if text := u.waitForText("Hens"); !strings.Contains(text, "Mia") && !strings.Contains(text, "gina") {
+	if text := u.waitForText("Hens"); !strings.Contains(text, "Your username is") {
 		u.t.Log("this browser takes “__Host-” cookies from sub-names: one page was nobody's, and has removed them")
 		u.must(u.Navigate(webUIOrigin + "/me"))
 	}
-	if text := u.waitForText("Mia"); strings.Contains(text, "gina") || !strings.Contains(text, "Log out") {
+	if text := u.waitForText("Mia"); !strings.Contains(text, "Your username is “mia”") || !strings.Contains(text, "Log out") {
 		u.t.Errorf("after the site: %s", text)
 	}
 	width, err := webdriver.RunScript[int](u.Browser, `const i = new Image(); i.src = arguments[0]; return i.decode().then(() => i.naturalWidth)`, privateImagePath)

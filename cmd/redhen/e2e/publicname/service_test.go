@@ -62,7 +62,7 @@ func TestService_IsServedAtItsPublicName(t *testing.T) {
 	waitForRunner := func(isListening bool) {
 		v.waitFor(fmt.Sprint("a runner with listening = ", isListening), func() (bool, any) {
 			list, err := api.ListServices.Call(t.Context(), v.boxes["gate"].Client, api.UserRequest{})
-			return err == nil && list[0].Runners[0].State == "running" && list[0].IsDown() != isListening, fmt.Sprint(list, err)
+			return err == nil && list[0].Runners[0].State == "running" && list[0].Runners[0].IsListening == isListening, fmt.Sprint(list, err)
 		})
 	}
 	waitForRunner(true)
