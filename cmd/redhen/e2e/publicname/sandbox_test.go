@@ -86,15 +86,17 @@ func (u *browserUser) findElement(xpath string) webdriver.Element {
 	return e
 }
 
-// clickText clicks a link or button. The caller must wait for the next page: WebKit's driver can
-// answer a click that leads to another host with "unknown error".
+// clickText clicks a link or button as soon as the browser accepts the click. WebKit shows the text
+// of a page before its elements can be clicked.
 func (u *browserUser) clickText(label string) {
 	u.t.Helper()
-	u.waitForText(label)
-	err := u.findElement(`//main//*[self::a or self::button][normalize-space()="` + label + `"]`).Click()
-	if !webdriver.HasErrorCode(err, "unknown error") {
-		u.must(err)
-	}
+	u.waitFor("a click on “"+label+"”", func() (bool, any) {
+		e, err := u.FindElement(`//main//*[self::a or self::button][normalize-space()="` + label + `"]`)
+		if err == nil {
+			err = e.Click()
+		}
+		return err == nil, err
+	})
 }
 
 // checkProbePassed waits until the probe page has finished, and checks that all of its checks
