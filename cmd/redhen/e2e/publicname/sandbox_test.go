@@ -3,6 +3,7 @@
 package publicname
 
 import (
+	"fmt"
 	"net/url"
 	"strings"
 	"testing"
@@ -73,9 +74,18 @@ func (u *browserUser) must(err error) { u.t.Helper(); testkit.Must(u.t, err) }
 func (u *browserUser) waitForText(want string) (text string) {
 	u.t.Helper()
 	u.waitFor("the page says “"+want+"”", func() (bool, any) {
-		text, _ = webdriver.RunScript[string](u.Browser, `return location.href + "\n" + document.body.innerText`) // fails during a navigation
+		text = u.pageText()
 		return strings.Contains(text, want), text
 	})
+	return text
+}
+
+// pageText returns the page's URL and text, or the error that a navigation in progress causes.
+func (u *browserUser) pageText() string {
+	text, err := webdriver.RunScript[string](u.Browser, `return location.href + "\n" + document.body.innerText`)
+	if err != nil {
+		return err.Error()
+	}
 	return text
 }
 
@@ -95,7 +105,10 @@ func (u *browserUser) clickText(label string) {
 		if err == nil {
 			err = e.Click()
 		}
-		return err == nil, err
+		if err != nil {
+			return false, fmt.Sprint(err, "\n", u.pageText())
+		}
+		return true, nil
 	})
 }
 
