@@ -64,10 +64,12 @@ if (invalidField && !location.hash) {
 // on submit, so that browsers offer to save it and do not add it to their autofill history.
 for (const input of document.querySelectorAll("input[data-show]")) {
   const button = document.createElement("button");
+  // WebKit 2.50 can crash when it collects the list input.labels after the user has left the page.
+  const label = document.querySelector(`label[for="${CSS.escape(input.id)}"]`);
   const setVisible = (on) => {
     input.type = on ? "text" : "password";
     button.textContent = on ? input.dataset.hide : input.dataset.show;
-    button.setAttribute("aria-label", `${button.textContent}: ${input.labels[0]?.textContent ?? ""}`);
+    button.setAttribute("aria-label", `${button.textContent}: ${label?.textContent ?? ""}`);
   };
   button.type = "button";
   button.className = "peek";
