@@ -28,10 +28,12 @@ func TestSite_IsConfinedToItsSubdomain(t *testing.T) {
 	v.setPublicName()
 	v.publishSite("nosy", "gina", "circle", sandboxprobe.Files())
 	v.publishSite("choir", "gina", "circle", sandboxprobe.Files())
-	v.waitFor("a site's name leads to the circle's pages", func() (bool, any) {
-		page, err := readBody(v.newHTTPClient().Get("https://choir." + CircleDomain + "/"))
-		return strings.Contains(page, "Hens"), err
-	})
+	for _, name := range []string{"nosy", "choir"} {
+		v.waitFor(name+" asks for a login", func() (bool, any) {
+			page, err := readBody(v.newHTTPClient().Get("http://" + name + "." + CircleDomain + "/"))
+			return strings.Contains(page, "Log in"), fmt.Sprint(page, err)
+		})
+	}
 	v.waitFor("Mia has a picture", func() (bool, any) {
 		err := sendRequest(t.Context(), v.newHTTPClient(), "PUT", webUIOrigin+"/dav/mia/hen.jpg", phototest.Photo{Width: 16, Height: 12}.JPEG())
 		return err == nil, err
@@ -128,6 +130,7 @@ func (u *browserUser) checkSiteSandbox(otherSession string) {
 	u.must(u.Navigate("http://nosy." + CircleDomain))
 	u.clickText("Log in")
 	u.waitForText("Password")
+	u.findElement(`//button[@aria-label="Show: Password"]`)
 	u.must(u.findElement(`//input[@name="login"]`).ReplaceText("mia"))
 	u.must(u.findElement(`//input[@name="password"]`).ReplaceText(password))
 	u.clickText("Log in")
