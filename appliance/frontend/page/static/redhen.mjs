@@ -29,7 +29,8 @@ if (ticket && location.hash.length > 20) {
 const invitePreview = document.querySelector("[data-look]");
 let previewRequest;
 const loadInvitePreview = async () => {
-  previewRequest?.abort(); // the search for the previous ticket's box can last minutes
+  // The search for the previous ticket's box can last minutes.
+  previewRequest?.abort();
   previewRequest = new AbortController();
   const response = await fetch(invitePreview.dataset.look, { method: "POST", body: new URLSearchParams({ ticket: ticket.value }), signal: previewRequest.signal }).catch(() => {});
   invitePreview.innerHTML = response?.status === 200 ? await response.text() : "";
@@ -65,11 +66,11 @@ if (invalidField && !location.hash) {
 for (const input of document.querySelectorAll("input[data-show]")) {
   const button = document.createElement("button");
   // WebKit 2.50 can crash when it collects the list input.labels after the user has left the page.
-  const label = document.querySelector(`label[for="${CSS.escape(input.id)}"]`);
+  const label = input.closest(".field").querySelector("label");
   const setVisible = (on) => {
     input.type = on ? "text" : "password";
     button.textContent = on ? input.dataset.hide : input.dataset.show;
-    button.setAttribute("aria-label", `${button.textContent}: ${label?.textContent ?? ""}`);
+    button.setAttribute("aria-label", `${button.textContent}: ${label.textContent}`);
   };
   button.type = "button";
   button.className = "peek";
@@ -127,7 +128,8 @@ const keepUpToDate = (region) => {
       if (unansweredSince && Date.now() - unansweredSince >= responseTimeoutMs) announce(status.dataset.silent, "silent");
     }
     clearTimeout(pollTimer);
-    pollTimer = setTimeout(poll, "often" in region.dataset ? 800 : 2000); // changes by other users appear within two seconds
+    // Changes by other users appear within two seconds.
+    pollTimer = setTimeout(poll, "often" in region.dataset ? 800 : 2000);
   };
   document.addEventListener("visibilitychange", () => {
     unansweredSince = 0; // time spent hidden does not count as waiting
