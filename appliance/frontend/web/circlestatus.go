@@ -69,7 +69,7 @@ const maxEventLogLines = 100
 // report is unavailable.
 func (q *request) statusReport() (status.Report, bool) {
 	r, err := q.cfg.StatusReporter.Report(q.R.Context())
-	if err != nil {
+	if err != nil && q.R.Context().Err() == nil {
 		q.cfg.Logger.Warn("cannot build status report", "err", err)
 	}
 	return r, err == nil

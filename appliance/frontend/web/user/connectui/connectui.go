@@ -143,7 +143,9 @@ type replicationSummary struct {
 func (p *Pages) summarizeReplication(q *page.Request) replicationSummary {
 	r, err := p.Status.Report(q.R.Context())
 	if err != nil {
-		q.Logger.Warn("cannot build status report", "err", err)
+		if q.R.Context().Err() == nil {
+			q.Logger.Warn("cannot build status report", "err", err)
+		}
 		return replicationSummary{StatusText: q.Translate("calm.unknown")}
 	}
 	s, _ := r.SpaceByName(q.UserSession.LoginName)

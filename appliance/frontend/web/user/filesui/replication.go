@@ -31,7 +31,9 @@ func (p pathRequest) buildReplicationBody() (b replicationBody) {
 	b.LiveUpdateURL = p.urlFor("/live/where", p.path)
 	r, err := p.cfg.Status.Report(p.R.Context())
 	if err != nil {
-		p.Logger.Warn("cannot build status report", "err", err)
+		if p.R.Context().Err() == nil {
+			p.Logger.Warn("cannot build status report", "err", err)
+		}
 		b.SummaryText = p.Translate("kept.unknown")
 		return b
 	}
