@@ -34,7 +34,7 @@ func TestSplit_RemovesOneOfTwoHouses(t *testing.T) {
 		mill.WaitForFile("bela", "/only.txt", []byte("at oak"), time.Minute)
 
 		bela.WaitForText("/box/out", "Confirmed by The person anna")
-		pagetest.WantNo(v.t, bela.PostWithPassword("/box/out/anew", "bela", "box-name", "mill").WantText("Nothing was changed").Text(), "@brief.only", "@out.anew.alone")
+		pagetest.WantNo(v.t, bela.PostWithPassword("/box/out/anew", "bela", "box-name", "mill").WantText("Nothing was changed", "@out.anew.name|box=oak").Text(), "@brief.only", "@out.anew.alone")
 		bela.PostWithPassword("/box/out/anew", "bela", "box-name", "oak").WantText("The box is being reset.")
 		oak.Stop()
 		oak.Start()

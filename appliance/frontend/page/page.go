@@ -152,9 +152,9 @@ func (f *Flash) SetUndo(action, label string, pairs ...string) {
 	}
 }
 
-// commentLinePattern matches the comment lines of scripts and stylesheets, which are removed before
-// the files are served.
-var commentLinePattern = regexp.MustCompile(`(?m)^[ \t]*(//.*|/\*[^*]*\*/)\n`)
+// commentPattern matches the comment lines of scripts and stylesheets, and block comments that end
+// a line. They are removed before the files are served.
+var commentPattern = regexp.MustCompile(`(?m)^[ \t]*(//.*|/\*[^*]*\*/)\n| /\*[^*\n]*\*/$`)
 
 // staticFiles holds the scripts, stylesheets and pictures. All Renderers of a process share them.
 type staticFiles struct {
@@ -176,7 +176,7 @@ var loadStaticFiles = sync.OnceValues(func() (s staticFiles, err error) {
 			return s, err
 		}
 		if !strings.HasSuffix(f.Name(), ".png") {
-			data = commentLinePattern.ReplaceAll(data, nil)
+			data = commentPattern.ReplaceAll(data, nil)
 			s.gzippedAssets[f.Name()] = sync.OnceValue(func() []byte { return gzipBytes(data) })
 		}
 		sum.Write(data) // never fails

@@ -86,6 +86,10 @@ func (p *phoneBrowser) checkGridTop(state, url string) {
 		if height := evalJS[float64](p, `document.querySelector(".news").offsetHeight`); height > 48 {
 			p.t.Errorf("%s, %s: the status is %.0f px high", state, lang, height)
 		}
+		if cut := evalJS[string](p, `[...document.querySelectorAll("main > .note > div")]
+			.filter(e => e.offsetTop < 0 || e.offsetHeight > e.parentElement.clientHeight).map(e => e.innerText).join("\n")`); cut != "" {
+			p.t.Errorf("%s, %s: this message is cut off:\n%s", state, lang, cut)
+		}
 		if colliding := evalJS[string](p, `[...document.querySelectorAll(":is(.photos-header, .news) :is(h1, a, button, summary, [type=search])")]
 			.filter(e => e.checkVisibility()).map(e => [e, e.getBoundingClientRect()])
 			.filter(([e, r], i, all) => r.right > 390 || all.slice(0, i).some(([, o]) => r.left < o.right - 1 && o.left < r.right - 1 && r.top < o.bottom - 1 && o.top < r.bottom - 1))

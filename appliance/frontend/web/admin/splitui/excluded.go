@@ -138,11 +138,11 @@ func (p *Pages) renderFactoryResetPage(q *page.Request, f *page.Form, _ *circles
 	if err != nil {
 		return err
 	}
-	var names string
+	body := struct{ BoxName, SoleCopyOwners string }{BoxName: q.LocalBoxNames().Box}
 	if len(onlyHere) > 0 {
-		names = circlesplit.FormatUserNames(q.Translator, onlyHere)
+		body.SoleCopyOwners = circlesplit.FormatUserNames(q.Translator, onlyHere)
 	}
-	return q.Render("out-anew", page.Page{Title: q.Translate("out.anew"), ActiveTab: "more", Form: f, Body: names})
+	return q.Render("out-anew", page.Page{Title: q.Translate("out.anew"), ActiveTab: "more", Form: f, Body: body})
 }
 
 func (p *Pages) handleFactoryReset(q *page.Request, f *page.Form, exclusion *circlesplit.Exclusion) error {
