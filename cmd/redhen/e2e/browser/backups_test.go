@@ -45,7 +45,9 @@ func (p *phoneBrowser) checkBackupPages(base string) {
 	if link := p.scanQRCode(); !strings.HasPrefix(link, "http://redhen.local/b#") {
 		p.t.Errorf("the QR code leads to %q", link)
 	}
-	p.navigate(newSlowFormProxy(p.t, base) + evalJS[string](p, "location.pathname"))
+	if !p.noJS {
+		p.navigate(newSlowFormProxy(p.t, base) + evalJS[string](p, "location.pathname"))
+	}
 	p.tap("Cancel invitation")
 	p.waitForText("@invite.revoked")
 }

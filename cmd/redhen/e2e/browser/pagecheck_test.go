@@ -54,12 +54,12 @@ func (p *phoneBrowser) checkPage(page string) {
 	}
 }
 
-// checkReflow checks that nothing overflows horizontally on a desktop at 400% zoom. It also checks
-// that no animation runs when the user prefers reduced motion.
+// checkReflow checks that nothing overflows horizontally on a desktop at 400% zoom, except within a
+// code block that scrolls. It also checks that no animation runs when the user prefers reduced motion.
 func (p *phoneBrowser) checkReflow(page string) {
 	p.t.Helper()
 	p.runActions("narrow screen", chromedp.EmulateViewport(320, 256))
-	if wide := evalJS[string](p, `[...document.querySelectorAll("body *")].filter(e => e.getBoundingClientRect().right > 321 && !e.closest(".hidden, svg")).map(e => e.outerHTML.slice(0, 100)).slice(0, 3).join("\n")`); wide != "" {
+	if wide := evalJS[string](p, `[...document.querySelectorAll("body *")].filter(e => e.getBoundingClientRect().right > 321 && !e.closest(".hidden, svg") && !(e.matches("pre > code") && getComputedStyle(e.parentElement).overflowX == "auto")).map(e => e.outerHTML.slice(0, 100)).slice(0, 3).join("\n")`); wide != "" {
 		p.t.Errorf("%s: at 320 px these stick out:\n%s", page, wide)
 	}
 	p.setDesktopMode(p.desktop)
@@ -119,18 +119,21 @@ func (p *phoneBrowser) checkPageVariant(page string, desktop, dark bool) {
 const waitForImagesJS = `Promise.race([new Promise(r => setTimeout(r, 5000)), Promise.all([...document.images].map(i => i.complete || new Promise(r => { i.onload = i.onerror = r; })))]).then(() => true)`
 
 // smallTouchTargetsJS lists the touch targets that are less than 44 px high, except for links
-// within text.
+// within text, and the manual's contents on a computer with a mouse.
 const smallTouchTargetsJS = `[...document.querySelectorAll("a[href], button, input, select, textarea, summary")].filter(e => {
 	const r = e.getBoundingClientRect();
 	if (!r.width || !r.height || e.type == "hidden" || e.closest(".skip, .hidden, .upload.simple input")) return false;
 	if (e.matches("a") && getComputedStyle(e).display == "inline" && e.closest("p, li, td, th, dd")) return false;
+	if (e.matches("nav a[href^='/help/']") && matchMedia("(pointer: fine)").matches) return false;
 	if (e.matches("input[type=checkbox], input[type=radio]")) return e.closest("label")?.getBoundingClientRect().height < 43.5;
 	return r.height < 43.5 && r.width > 1;
 }).map(e => e.outerHTML.slice(0, 120)).join("\n")`
 
 // brokenDrawingsJS lists labels that extend beyond the diagram of the houses, and a status icon
-// (the egg) that does not fill its area.
+// (the egg) that does not fill its area. It skips drawings in closed sections, whose layout may be
+// out of date.
 const brokenDrawingsJS = `[...document.querySelectorAll(".houses text, .calm path:first-child")].filter(e => {
+	if (e.closest("details:not([open])") && !e.closest("summary")) return false;
 	const r = e.getBoundingClientRect(), all = e.ownerSVGElement.getBoundingClientRect();
 	return e.matches("text") ? r.left < all.left - 3 || r.right > all.right + 3 : r.width < all.width / 2;
 }).map(e => e.outerHTML.slice(0, 120)).join("\n")`
