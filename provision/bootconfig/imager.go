@@ -27,7 +27,9 @@ func (s *Settings) applyImagerEntry(e imager.Entry, country *string, p *problemL
 			p.parseField(e.LineNumber, e.Key, e.Value, boxNameFromHostname, &s.BoxName)
 		}
 	case imager.TimeZone:
-		p.parseField(e.LineNumber, e.Key, e.Value, checkTimeZone, &s.TimeZone)
+		if p.parseField(e.LineNumber, e.Key, e.Value, checkTimeZone, &s.TimeZone) {
+			p.dropUnknownTimeZone(e.LineNumber, e.Key, &s.TimeZone)
+		}
 	case imager.LoginName:
 		p.parseField(e.LineNumber, e.Key, e.Value, checkLogin, &s.KeeperLogin)
 	case imager.WifiCountry, imager.InterfaceWifiCountry:

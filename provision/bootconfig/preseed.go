@@ -24,7 +24,7 @@ func readPreseed(b []byte, p *problemList) (s Settings) {
 		}
 	}
 	for _, locale := range t.takeTables("locale") {
-		locale.takeString("timezone", checkTimeZone, &s.TimeZone)
+		locale.takeTimeZone("timezone", &s.TimeZone)
 	}
 	for _, wlan := range t.takeTables("wlan") {
 		readPreseedWLAN(wlan, &s)

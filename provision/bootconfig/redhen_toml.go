@@ -135,10 +135,7 @@ func parseImportedSettings(b []byte, p *problemList) (r importedSettings) {
 	t.takeString("ticket", checkTicket, (*string)(&r.JoinTicket))
 	r.InviterRoutes = t.takeInviterRoutes()
 	t.takeString("claim_hash", checkSHA256Hex, &r.ClaimCodeHash)
-	if line := t.values["time_zone"].lineNumber; t.takeString("time_zone", checkTimeZone, &r.TimeZone) && isUnknownTimeZone(r.TimeZone) {
-		r.TimeZone = ""
-		p.add(Problem{LineNumber: line, Field: "time_zone", Code: CodeInvalidTimeZone}) // not a lost setting, which would mark stored settings as corrupt
-	}
+	t.takeTimeZone("time_zone", &r.TimeZone)
 	t.takeString("country", checkCountry, &r.WifiCountry)
 	t.takeString("setup_password", checkHotspotPassword, (*string)(&r.HotspotPassword))
 	r.Directories = t.takeDirectories()

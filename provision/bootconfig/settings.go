@@ -300,12 +300,14 @@ func checkTimeZone(s string) (string, ProblemCode) {
 	return s, ""
 }
 
-// isUnknownTimeZone reports whether the time zone database lacks the zone. It returns false in a
-// program that has no such database.
-func isUnknownTimeZone(name string) bool {
-	_, err := time.LoadLocation(name)
-	_, databaseErr := time.LoadLocation("Europe/Berlin")
-	return err != nil && databaseErr == nil
+// dropUnknownTimeZone clears *zone and reports a problem if the time zone database lacks the zone.
+// It does nothing in a program that has no such database.
+func (p *problemList) dropUnknownTimeZone(line int, field string, zone *string) {
+	_, err := time.LoadLocation(*zone)
+	if _, databaseErr := time.LoadLocation("Europe/Berlin"); err != nil && databaseErr == nil {
+		*zone = ""
+		p.add(Problem{LineNumber: line, Field: field, Code: CodeInvalidTimeZone}) // not a lost setting, which would mark stored settings as corrupt
+	}
 }
 
 func checkCountry(s string) (string, ProblemCode) {

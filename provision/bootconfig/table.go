@@ -192,6 +192,13 @@ func (t *tomlTable) takeString(key string, check func(string) (string, ProblemCo
 	return false
 }
 
+// takeTimeZone removes a key and stores its value in *zone, if it names a known time zone.
+func (t *tomlTable) takeTimeZone(key string, zone *string) {
+	if line := t.values[key].lineNumber; t.takeString(key, checkTimeZone, zone) {
+		t.problems.dropUnknownTimeZone(line, t.keyPrefix+key, zone)
+	}
+}
+
 // takeWifiPassword removes a key and stores its value as the password of w. It returns false if the
 // password is present but unusable, so that the network is not mistaken for an open one.
 func (t *tomlTable) takeWifiPassword(key string, w *WifiNetwork) bool {

@@ -27,6 +27,18 @@ func TestGiftHints_KeepALongRecipientName(t *testing.T) {
 	}
 }
 
+func TestParse_NamesTheLineOfAnUnknownZoneInImagerFiles(t *testing.T) {
+	for file, content := range map[string]string{
+		"user-data":        "#cloud-config\nhostname: mill\n\n\ntimezone: Berlin\n",
+		"rpi-preseed.toml": "config_version = '1.0'\n[system]\nhostname = 'mill'\n[locale]\ntimezone = 'Berlin'\n",
+	} {
+		s, problems := Parse(file, []byte(content))
+		if !s.Equal(Settings{BoxName: "mill"}) || len(problems) != 1 || problems[0].Code != CodeInvalidTimeZone || problems[0].LineNumber != 5 {
+			t.Errorf("%s: %v\n%s", file, problems, EncodeTOML(s))
+		}
+	}
+}
+
 func TestParseRedhenTOML_AppliesTheRestBesideAnUnknownZone(t *testing.T) {
 	if s, _ := ParseRedhenTOML([]byte("time_zone = 'Berlin'\nhouse = 'Mill'")); s.HouseName != "Mill" || s.TimeZone != "" {
 		t.Errorf("got %+v", s)
