@@ -46,7 +46,11 @@ func (q *request) handleEmergencyCardPage() error {
 	}
 	for _, b := range r.ActiveBoxes() {
 		house, _ := r.House(b.House)
-		if line := (emergencyContact{house.Name, names[b.KeeperID], b.KeeperID == q.UserSession.Account}); !slices.Contains(card.Contacts, line) {
+		line := emergencyContact{HouseName: house.Name}
+		if !b.IsUnclaimedGift { // the giver keeps a gift only until it is set up, and does not live there
+			line.KeeperName, line.IsCurrentUser = names[b.KeeperID], b.KeeperID == q.UserSession.Account
+		}
+		if !slices.Contains(card.Contacts, line) {
 			card.Contacts = append(card.Contacts, line)
 		}
 	}

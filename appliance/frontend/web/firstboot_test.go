@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"strings"
 	"testing"
 	"time"
 
@@ -103,6 +104,15 @@ func (te *testEnv) admitAsGift() {
 	oak := te.node.Peer(giver)
 	oak.Add(te.t, circlestatetest.Member{Key: giver, CircleName: "Riverside", BoxName: "oak", HouseName: "Oak Street", Keeper: zoe})
 	oak.Add(te.t, circlestatetest.Member{Key: te.key, BoxName: "Mabel", HouseName: "Mill Lane", Keeper: zoe, IsGift: true})
+}
+
+func TestEmergencyCard_DoesNotListTheGiverAtAGiftsHouse(t *testing.T) {
+	w, _ := newEnvWithSDCard(t, firstboot.State{})
+	w.admitAsGift()
+	res := w.newLoggedInBrowser("zoe").Get("/me/card").WantHTML("Oak Street", "Mill Lane")
+	if own, numbers := strings.Count(res.Body, `class="own"`), strings.Count(res.Body, `class="number"`); own != 1 || numbers != 1 {
+		t.Errorf("the card has %d own boxes and %d lines for phone numbers, want one of each", own, numbers)
+	}
 }
 
 func TestReceiveGift_RequiresCode(t *testing.T) {
