@@ -107,7 +107,7 @@ func salvageLeaf(b []byte) (list []salvagedRecord) {
 }
 
 // salvageRecord reads the record at the start of b, given the key length k and value length v from
-// its header. It succeeds even if one of the two lengths or one byte of the record is wrong.
+// its header. It succeeds even if one byte of the two lengths or of the record is wrong.
 func salvageRecord(b []byte, k, v uint64) salvagedRecord {
 	fits := func(k, size uint64) bool {
 		return k > 0 && k <= MaxKeySize && k+checksumSize <= size && size <= uint64(len(b))
@@ -118,9 +118,9 @@ func salvageRecord(b []byte, k, v uint64) salvagedRecord {
 	}
 	size := findChecksummedLength(b)
 	switch byKey, byValue := fits(k, size), v < size && fits(size-v, size); {
-	case byKey && !byValue:
+	case byKey && !byValue && isSingleByteError(v, size-k):
 		return split(b[:size], k)
-	case byValue && !byKey:
+	case byValue && !byKey && isSingleByteError(k, size-v):
 		return split(b[:size], size-v)
 	case size == 0 && fits(k, k+v):
 		if fixed := correctSingleByte(b[:k+v]); fixed != nil {
@@ -270,4 +270,16 @@ func (t salvageTree) walkPage(b, firstKey []byte, depth int, seen map[uint64]boo
 		seen[e.childID] = true
 		t.walkPage(t.readPage(e.childID), e.key, depth+1, seen, visit)
 	}
+}
+
+// isSingleByteError reports whether one wrong byte explains why an element header has the length
+// stored instead of actual. After wider damage, the header's other length may be wrong too, and no
+// checksum covers the boundary between key and value. A stored zero counts as wider damage, because
+// it may be part of a run of zeros.
+func isSingleByteError(stored, actual uint64) bool {
+	diff := stored ^ actual
+	for diff != 0 && diff&0xff == 0 {
+		diff >>= 8
+	}
+	return stored != 0 && diff <= 0xff
 }

@@ -2,11 +2,13 @@ package kv
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -95,6 +97,27 @@ func TestSalvage_SingleWrongByte(t *testing.T) {
 		}
 		if t.Logf("sum %v: %d of %d exact", withSum, exact, flips); exact < flips*95/100 {
 			t.Fail()
+		}
+	}
+}
+
+// TestSalvageRecord_NeverMovesTheEndOfTheKey overwrites every run of bytes in the two lengths.
+func TestSalvageRecord_NeverMovesTheEndOfTheKey(t *testing.T) {
+	for _, size := range []int{20, 300, 5000} {
+		key := []byte("long")
+		stored := withChecksum(key, bytes.Repeat([]byte("y"), size))
+		record, le := slices.Concat(key, stored), binary.LittleEndian
+		for _, junk := range []byte{0, 1, 3, 0x55, 0xff} {
+			for from := range 8 {
+				for to := from + 1; to <= 8; to++ {
+					lengths := le.AppendUint32(le.AppendUint32(nil, uint32(len(key))), uint32(len(stored)))
+					copy(lengths[from:to], bytes.Repeat([]byte{junk}, 8))
+					got := salvageRecord(record, uint64(le.Uint32(lengths)), uint64(le.Uint32(lengths[4:])))
+					if got.key != nil && !bytes.Equal(got.key, key) {
+						t.Errorf("a value of %d bytes with the lengths %x has a key of %d bytes", size, lengths, len(got.key))
+					}
+				}
+			}
 		}
 	}
 }
