@@ -106,8 +106,8 @@ func salvageLeaf(b []byte) (list []salvagedRecord) {
 	return list
 }
 
-// salvageRecord reads the record at the start of b, given the key length k and value length v from
-// its header. It succeeds even if one byte of the two lengths or of the record is wrong.
+// salvageRecord reads the record at the start of b, given the key length k and value length v from its
+// header. It corrects one wrong byte in the record, or in a length if isSingleByteError accepts that.
 func salvageRecord(b []byte, k, v uint64) salvagedRecord {
 	fits := func(k, size uint64) bool {
 		return k > 0 && k <= MaxKeySize && k+checksumSize <= size && size <= uint64(len(b))

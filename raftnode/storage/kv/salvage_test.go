@@ -107,6 +107,12 @@ func TestSalvageRecord_NeverMovesTheEndOfTheKey(t *testing.T) {
 		key := []byte("long")
 		stored := withChecksum(key, bytes.Repeat([]byte("y"), size))
 		record, le := slices.Concat(key, stored), binary.LittleEndian
+		k, v := uint64(len(key)), uint64(len(stored))
+		for _, lengths := range [][2]uint64{{k, v}, {k | 0xff<<16, v}, {k, v | 0xff<<16}} {
+			if got := salvageRecord(record, lengths[0], lengths[1]); !bytes.Equal(got.key, key) || len(got.value) != size {
+				t.Errorf("a value of %d bytes with the lengths %x is not salvaged", size, lengths)
+			}
+		}
 		for _, junk := range []byte{0, 1, 3, 0x55, 0xff} {
 			for from := range 8 {
 				for to := from + 1; to <= 8; to++ {
