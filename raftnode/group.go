@@ -339,7 +339,7 @@ func (g *raftGroup) setLeader(id ident.ReplicaID) {
 	if id == 0 {
 		g.leaderlessSince = g.core.now()
 	} else {
-		g.leaderlessSince, g.fastElection = time.Time{}, fastElection{}
+		g.leaderlessSince, g.fastElection, g.eagerCampaignTicks = time.Time{}, fastElection{}, 0
 	}
 	g.core.log.Info("leader changed", "shard", g.shard, "replica", id, "box", g.boxOf(id).Short(), "term", g.rawNode.BasicStatus().GetTerm())
 	moved := g.leaderChanged
