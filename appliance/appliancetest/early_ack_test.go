@@ -63,10 +63,12 @@ func TestEarlyAck_PhotosFromHomeDoNotWaitForTheUplink(t *testing.T) {
 		phone.send("MKCOL", parts, nil, "Destination", video).WantStatus(http.StatusCreated)
 		phone.send(http.MethodPut, parts+"/1", photo()).WantStatus(http.StatusCreated)
 		phone.send("MOVE", parts+"/.file", nil, "Destination", video).WantHeader("Redhen-Kept", "1")
-		page.Upload("/files/robin?do=upload", "files", "page.jpg", string(photo())).WantText("@kept|n=1")
-		if took := time.Since(began); took > 3*time.Second {
-			t.Errorf("the uploads took %v", took)
+		if took, uplinkTime := time.Since(began), 26*300_000*8*time.Microsecond; took > uplinkTime/10 {
+			t.Errorf("the uploads took %v, and the uplink needs %v for them", took, uplinkTime)
 		}
+		// This upload is not timed, because the page after it asks the other boxes for their status,
+		// and the saturated uplink drops a random share of those packets.
+		page.Upload("/files/robin?do=upload", "files", "page.jpg", string(photo())).WantText("@kept|n=1")
 
 		// The newest photo is in two houses, but older ones are not.
 		for _, b := range []*appliancetest.Browser{page, mill.LoggedInBrowser("robin")} {
