@@ -4,6 +4,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -34,6 +35,7 @@ func TestRandomSilences(t *testing.T) {
 		s.workers.Go(func() { s.runAlbumSharing(rand.New(rand.NewPCG(seed, 300))) })
 		s.workers.Go(func() { s.runStatusChecker(rand.New(rand.NewPCG(seed, 500))) })
 		s.workers.Go(func() { s.runUser(rand.New(rand.NewPCG(seed, 2))) })
+		s.workers.Go(s.recordSurplus)
 		for range 3 {
 			s.silenceHolder()
 			s.injectMildFaults()
@@ -51,6 +53,37 @@ func TestRandomSilences(t *testing.T) {
 type silenceScenario struct {
 	*testEnv
 	silent map[*raftnodetest.Box]ident.ReplicaID // the silenced boxes, with their replicas of the space
+	// hadSurplus has the IDs of the boxes that held one of too many copies, before the circle marked
+	// them as silent. The planner may drop such a copy, and prefers one that has not caught up.
+	hadSurplus sync.Map
+}
+
+// recordSurplus fills hadSurplus. A surplus arises if a mild fault lasts long enough to count as a
+// silence, and the box then returns.
+func (s *silenceScenario) recordSurplus() {
+	for {
+		select {
+		case <-s.stop:
+			return
+		case <-time.After(time.Second):
+		}
+		for _, b := range s.c.AllBoxes() {
+			_ = b.ViewCircleState(func(v circlestate.View) { // a stopped box knows nothing
+				p, _ := v.Placement(s.space)
+				var counted []ident.BoxID
+				for _, r := range p.Replicas {
+					if v.Absences()[r.Box].State != circlestate.BoxSilent {
+						counted = append(counted, r.Box)
+					}
+				}
+				if len(counted) > 3 {
+					for _, box := range counted {
+						s.hadSurplus.Store(box, true)
+					}
+				}
+			})
+		}
+	}
 }
 
 func (s *silenceScenario) reachableBoxes() []*raftnodetest.Box {
@@ -80,6 +113,7 @@ func (s *silenceScenario) silenceHolder() {
 	holders := slices.DeleteFunc(s.reachableBoxes(), func(b *raftnodetest.Box) bool { return p.ReplicaIDOnBox(b.BoxKey.BoxID()) == 0 })
 	victim := holders[s.rng.IntN(len(holders))]
 	s.silent[victim] = p.ReplicaIDOnBox(victim.BoxKey.BoxID())
+	s.hadSurplus.Delete(victim.BoxKey.BoxID())
 	if s.rng.IntN(2) == 0 {
 		s.shutDownRandomly(victim)
 	} else {
@@ -125,7 +159,8 @@ func (s *silenceScenario) checkRepair() {
 	s.checkInvariants()
 	p := s.placement()
 	for b, id := range s.silent {
-		if p.ReplicaIDOnBox(b.BoxKey.BoxID()) != id || p.Era != 0 || reachable[0].RosterEntry(b).Status != reachable[0].RosterEntry(reachable[0]).Status {
+		_, hadSurplus := s.hadSurplus.Load(b.BoxKey.BoxID())
+		if p.ReplicaIDOnBox(b.BoxKey.BoxID()) != id && !hadSurplus || p.Era != 0 || reachable[0].RosterEntry(b).Status != reachable[0].RosterEntry(reachable[0]).Status {
 			s.Errorf("%s is silent, and has lost replica %d or its membership: %+v", b.Name, id, p)
 		}
 	}
