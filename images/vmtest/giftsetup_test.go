@@ -147,6 +147,7 @@ func (u *testUser) claimGiftInBrowser(code string) (photo []byte) {
 		u.t.Fatal(err)
 	}
 	const goIn, files = `main a.button[href*="/arrive/"]`, `nav a[href="/files"]`
+	const fileInput = `form.upload[action^="/files"] input[type=file]` // the first page has an upload form, too
 	// mDNS multicast does not leave QEMU's network, so the browser is told how to resolve .local
 	// names. The tests in cmd/redhen/e2e/homenet check that the box answers mDNS queries for its
 	// names.
@@ -165,8 +166,7 @@ func (u *testUser) claimGiftInBrowser(code string) (photo []byte) {
 		}},
 		{"goes in", []chromedp.Action[chromedp.Void]{chromedp.Click(goIn), chromedp.WaitVisible(files)}},
 		{"uploads a photo", []chromedp.Action[chromedp.Void]{
-			chromedp.Click(files), chromedp.WaitReady("form.upload"),
-			chromedp.SetUploadFiles("form.upload input[type=file]", []string{file}, chromedp.NodeReady),
+			chromedp.Click(files), chromedp.SetUploadFiles(fileInput, []string{file}, chromedp.NodeReady),
 		}},
 	} {
 		stepCtx, cancel := context.WithTimeout(ctx, 2*time.Minute) // the browser outlives this context, to report what it shows
