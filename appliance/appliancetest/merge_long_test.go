@@ -9,6 +9,7 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/circle/circlemerge"
+	"redhen/provision/p2p/p2ptest"
 )
 
 // TestMerge_CircleOfThreeHouses merges a circle of three houses into another circle. Each keeper
@@ -88,10 +89,12 @@ func TestMerge_KeeperCancelsAfterTimeout(t *testing.T) {
 }
 
 // TestMerge_ReunitesSplitCircle splits a circle of two houses, and zoe writes files on both sides.
-// After the two sides merge again, she must have all the files.
+// After the two sides merge again, she must have all the files. The box that moves is behind NAT,
+// so it must keep the other box's address across its restart.
 func TestMerge_ReunitesSplitCircle(t *testing.T) {
 	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
-		oak, mill := startBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine()), w.StartBox("mill", "Mill Lane", w.Net.AddMachine())
+		oak := startBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine())
+		mill := w.StartBox("mill", "Mill Lane", w.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
 		mill.Join(oak, "bert")
 		oak.AddAccount("zoe")
 		oak.MustWrite("zoe", "/before.jpg", randomBytes(1, 100_000))

@@ -70,7 +70,9 @@ func (c *Circle) SyncHostMembers(ctx context.Context) error {
 	if len(last) == 0 && c.IsCircleStateMissing() {
 		last = c.cfg.FallbackMembers
 	}
-	if len(last) > 0 { // skip an empty member list, which would make the p2p host forget the addresses of all boxes
+	// The p2p host forgets the addresses of all boxes that a list lacks. The saved list lacks the
+	// former members and may be outdated, so it is used only if there is no roster.
+	if len(last) > 0 && c.Roster() == nil {
 		if err := c.cfg.Host.SetMembers(last); err != nil {
 			return fmt.Errorf("members: %w", err)
 		}
@@ -107,8 +109,12 @@ func (c *Circle) SetPendingRoster(r *roster.State) {
 // latestRoster returns the newest roster that this box knows, which the local circle state may not
 // have yet. It returns nil if the box is not in a circle.
 func (c *Circle) latestRoster() *roster.State {
-	r := c.Roster()
-	if pending := c.pendingRoster.Load(); r != nil && pending != nil && !r.HasFormerCircle(pending.Circle()) && (pending.ChangeCount() > r.ChangeCount() || roster.CompareChains(pending, r) == roster.ChainForked) {
+	r, pending := c.Roster(), c.pendingRoster.Load()
+	// The roster of a circle that this box has left counts only if the box has been admitted again.
+	if r == nil || pending == nil || r.HasFormerCircle(pending.Circle()) && !pending.IsActive(c.BoxID()) {
+		return r
+	}
+	if pending.ChangeCount() > r.ChangeCount() || roster.CompareChains(pending, r) == roster.ChainForked {
 		return pending
 	}
 	return r
