@@ -209,13 +209,14 @@ func (d *decade) stealBox() {
 
 	d.dropHouse(h)
 	at := d.anyHouse()
+	rewritten := readCircleState(d.t, at.Box, h.kindsOfWrittenValues)
 	d.collectSignatures(h, func(keeper, password string) (int, error) {
 		return at.Circle().DeclareStolen(ctx, h.Name, "", keeper, password)
 	})
 	d.waitForNewSecrets(at)
 	for _, k := range datakind.All() {
 		switch {
-		case k.IsRevokedAfterTheft() && d.origins[k] == h.id:
+		case k.IsRevokedAfterTheft() && (d.origins[k] == h.id || rewritten[k]):
 			d.expect(k, datakind.Ended)
 		case k.Theft == datakind.RevokedOrHomeOnly:
 			d.expect(k, datakind.HomeOnly)
@@ -237,6 +238,18 @@ func (d *decade) stealBox() {
 	}
 	h.Destroy()
 	d.addHouse(h.KeeperLogin, d.diskBytes[h.Name])
+}
+
+// kindsOfWrittenValues returns the kinds of the encrypted credentials that the box has written. After
+// a split, one box writes all of them, because it encrypts them with the circle's new secret.
+func (h *decadeHouse) kindsOfWrittenValues(v circlestate.View) map[*datakind.Kind]bool {
+	kinds := map[*datakind.Kind]bool{}
+	for _, name := range v.SealedValueNames("") {
+		if _, ok := v.CredentialOrigin(circlestate.CredentialRef{Kind: circlestate.CredSealedValue, ID: []byte(name + " " + string(h.id))}); ok {
+			kinds[datakind.OfSealedValue(name)] = true
+		}
+	}
+	return kinds
 }
 
 // waitForNewSecrets waits until a circle has replaced the secrets that a box outside it knows. After
