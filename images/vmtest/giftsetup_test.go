@@ -148,6 +148,11 @@ func (u *testUser) claimGiftInBrowser(code string) (photo []byte) {
 	}
 	const goIn, files = `main a.button[href*="/arrive/"]`, `nav a[href="/files"]`
 	const fileInput = `form.upload[action^="/files"] input[type=file]` // the first page has an upload form, too
+	// The browser drops a click that comes before it has painted the page.
+	waitUntilPainted := chromedp.Evaluate[chromedp.Void](`new Promise((done) => {
+		const check = () => requestAnimationFrame(document.readyState == "complete" ? () => setTimeout(done) : check);
+		check();
+	})`, chromedp.EvalAwaitPromise)
 	// mDNS multicast does not leave QEMU's network, so the browser is told how to resolve .local
 	// names. The tests in cmd/redhen/e2e/homenet check that the box answers mDNS queries for its
 	// names.
@@ -164,7 +169,7 @@ func (u *testUser) claimGiftInBrowser(code string) (photo []byte) {
 			chromedp.SendKeys("main [name=code]", code), chromedp.SendKeys("main [name=password]", u.password),
 			chromedp.Click("main form .act button"), chromedp.WaitVisible(goIn),
 		}},
-		{"goes in", []chromedp.Action[chromedp.Void]{chromedp.Click(goIn), chromedp.WaitVisible(files)}},
+		{"goes in", []chromedp.Action[chromedp.Void]{chromedp.Click(goIn), chromedp.WaitVisible(files), waitUntilPainted}},
 		{"uploads a photo", []chromedp.Action[chromedp.Void]{
 			chromedp.Click(files), chromedp.SetUploadFiles(fileInput, []string{file}, chromedp.NodeReady),
 		}},
