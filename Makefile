@@ -240,11 +240,21 @@ night-network: ## Run boxes behind the kernel's NAT, with public names, certific
 	$(NIGHT) -p 1 ./cmd/redhen/e2e/nat ./cmd/redhen/e2e/publicname ./cmd/redhen/e2e/failover
 	$(NIGHT) -parallel 4 ./cmd/redhen/e2e/remote
 
-night-vm: ## Install the Debian package; boot, update and damage the images in virtual machines
+# The tests of the images take hours in an emulator, so several jobs share them.
+DISK_TESTS   := Backup|DataDisk|DiskDropout|FullDisk|Import|PowerCut
+UPDATE_TESTS := InstalledBox|KernelArgs|UEFIARM64|Update
+
+night-vm: ## Install the Debian package; boot and set up the images in virtual machines
 	GO=$(GO) .ci/try-install
-	$(NIGHT) -parallel 2 -skip '^TestEncryption_' ./images/vmtest
+	$(NIGHT) -parallel 2 -skip '^Test(Encryption|$(DISK_TESTS)|$(UPDATE_TESTS))_' ./images/vmtest
 	$(NIGHT) ./images/vmtest/containerlab
+
+night-disks: ## Fill, move and unplug the disks of virtual machines, and cut their power
+	$(NIGHT) -parallel 2 -run '^Test($(DISK_TESTS))_' ./images/vmtest
 	CGO_ENABLED=0 $(NIGHT) -run '^TestKernel_' ./appliance/system/backup/usb
+
+night-rollback: ## Update the images in virtual machines, and roll back bad updates
+	$(NIGHT) -parallel 2 -run '^Test($(UPDATE_TESTS))_' ./images/vmtest
 
 night-homes: ## Give a Raspberry Pi to a second home behind NAT, burn the first home, and find all photos
 	$(NIGHT) -v ./cmd/redhen/e2e/pihomes
