@@ -148,7 +148,8 @@ func (u *testUser) claimGiftInBrowser(code string) (photo []byte) {
 	}
 	const goIn, files = `main a.button[href*="/arrive/"]`, `nav a[href="/files"]`
 	const fileInput = `form.upload[action^="/files"] input[type=file]` // the first page has an upload form, too
-	// The browser drops a click that comes before it has painted the page.
+	// The browser drops a click that comes before it has painted the page, and a file that is chosen
+	// before the page's scripts have run is not uploaded by itself.
 	waitUntilPainted := chromedp.Evaluate[chromedp.Void](`new Promise((done) => {
 		const check = () => requestAnimationFrame(document.readyState == "complete" ? () => setTimeout(done) : check);
 		check();
@@ -171,7 +172,8 @@ func (u *testUser) claimGiftInBrowser(code string) (photo []byte) {
 		}},
 		{"goes in", []chromedp.Action[chromedp.Void]{chromedp.Click(goIn), chromedp.WaitVisible(files), waitUntilPainted}},
 		{"uploads a photo", []chromedp.Action[chromedp.Void]{
-			chromedp.Click(files), chromedp.SetUploadFiles(fileInput, []string{file}, chromedp.NodeReady),
+			chromedp.Click(files), chromedp.WaitReady(fileInput), waitUntilPainted,
+			chromedp.SetUploadFiles(fileInput, []string{file}, chromedp.NodeReady),
 		}},
 	} {
 		stepCtx, cancel := context.WithTimeout(ctx, 2*time.Minute) // the browser outlives this context, to report what it shows
