@@ -216,7 +216,7 @@ func (d *decade) stealBox() {
 	d.waitForNewSecrets(at)
 	for _, k := range datakind.All() {
 		switch {
-		case k.IsRevokedAfterTheft() && (d.origins[k] == h.id || rewritten[k]):
+		case k.IsRevokedAfterTheft() && (d.origins[k] == h.id || d.hasSplit && rewritten[k]):
 			d.expect(k, datakind.Ended)
 		case k.Theft == datakind.RevokedOrHomeOnly:
 			d.expect(k, datakind.HomeOnly)
@@ -267,6 +267,7 @@ func (d *decade) splitAndReunite() {
 	d.log(h.Name, "splits off")
 	accessKey := d.sam.samples[datakind.AccessKeys].before
 	alone := d.splitOff(h)
+	d.hasSplit = true
 	for _, id := range d.sharedSpaces() {
 		d.sam.box = h.Box
 		d.sam.propose(circlestate.Command{SetMember: &circlestate.SetMember{Space: id, Account: mustAccountID(d.t, h.Box, "vera")}})

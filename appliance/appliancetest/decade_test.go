@@ -99,6 +99,7 @@ type decade struct {
 	rand        *rand.Rand
 	began       time.Time
 	isEncrypted bool
+	hasSplit    bool             // at any time so far
 	diskBytes   map[string]int64 // by box name; zero means largeDiskBytes
 	fileCount   int              // of all files that Robin has ever added
 
