@@ -104,14 +104,30 @@ func (w *fullDisksEnv) renameOrDelete(ctx context.Context, f *uploadedFile) {
 	}
 }
 
-// checkTrafficStops checks that a minute comes in which not even the smallest file is sent.
+// checkTrafficStops checks that a minute comes in which not even the smallest file is sent. A minute
+// in which a box stores a file does not count, because garbage collection can make room at any time.
 func (w *fullDisksEnv) checkTrafficStops() {
 	time.Sleep(90 * time.Second)
-	before := streamBytes(w.c)
-	time.Sleep(time.Minute)
-	if sent := streamBytes(w.c) - before; sent >= 20_000*int64(len(w.c.AllBoxes())) {
+	const maxMinutes = 3
+	var sent int64
+	for range maxMinutes {
+		before, holders := streamBytes(w.c), w.holderCounts()
+		time.Sleep(time.Minute)
+		if sent = streamBytes(w.c) - before; slices.Equal(holders, w.holderCounts()) {
+			break
+		}
+	}
+	if sent >= 20_000*int64(len(w.c.AllBoxes())) {
 		w.Errorf("%d bytes were sent in an idle minute", sent)
 	}
+}
+
+// holderCounts returns the number of disks that have each file.
+func (w *fullDisksEnv) holderCounts() (counts []int) {
+	for _, f := range w.files {
+		counts = append(counts, countHolders(w.c.AllBoxes(), f))
+	}
+	return counts
 }
 
 // voters returns the boxes that vote in the space, according to any running box that has it.

@@ -34,6 +34,7 @@ type Space struct {
 	spaceWriteWindow   spaceWriteWindow
 	chunkBatchPusher   *chunksync.BatchPusher
 	peerRooms          peerRooms
+	reportedMembership reportedMembership
 	parked             parkedWrites
 	overlay            writeOverlay
 	dirSizeCache       dirSizeCache

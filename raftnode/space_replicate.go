@@ -9,7 +9,6 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/confstate"
-	"redhen/raftnode/fsm/placement"
 	"redhen/raftnode/network/chunksync"
 	"redhen/raftnode/network/transport"
 	"redhen/raftnode/storage/chunk"
@@ -154,21 +153,4 @@ func (s *Space) otherVoterBoxes(m confstate.Membership) []ident.BoxID {
 	}
 	slices.Sort(boxes)
 	return s.core.peerTracker.SortByRTT(slices.Compact(boxes))
-}
-
-// membership returns the space's replicas as this box knows them, from the local replica or else
-// from the placement.
-func (s *Space) membership() confstate.Membership {
-	if rep := s.localReplica(); rep != nil {
-		return *rep.Membership()
-	}
-	m := confstate.EmptyMembership()
-	p, _ := s.core.circleReader.placement(s.id)
-	for _, r := range p.Replicas {
-		m.BoxByReplica[r.ID] = r.Box
-		if r.Role == placement.Voter {
-			m.RaftConf.Voters = append(m.RaftConf.Voters, uint64(r.ID))
-		}
-	}
-	return m
 }

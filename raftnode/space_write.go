@@ -242,7 +242,11 @@ func (s *Space) proposeWrite(ctx context.Context, w catalog.Write) (entry.Result
 	}
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
-	return s.proposer.proposeAndWait(ctx, s.id, entry.WriteResultKey(w.ID), entry.Entry{Kind: entry.KindWrite, Body: body, ChunkHolders: holders})
+	res, err := s.proposer.proposeAndWait(ctx, s.id, entry.WriteResultKey(w.ID), entry.Entry{Kind: entry.KindWrite, Body: body, ChunkHolders: holders})
+	if err == nil && res.WriteOutcome.Status == catalog.TooFewHolders && len(holders) > 0 {
+		s.askLeaderForMembership(ctx)
+	}
+	return res, err
 }
 
 // finishWrite delivers the result of a committed write to its waiters and removes the write from
