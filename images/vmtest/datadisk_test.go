@@ -46,7 +46,7 @@ func TestDataDisk_MigrationAndAdoption(t *testing.T) {
 	if len(disks) != 1 || !strings.Contains(disks[0].Words, "USB disk") {
 		t.Fatalf("disks: %+v", disks)
 	}
-	anna.expectRejected("/v1/disks", map[string]string{"device": disks[0].Device, "typed": "yes"}, "Type its name to erase it")
+	anna.expectRejected("/v1/disks", map[string]string{"device": disks[0].Device, "typed": "yes"}, "not “yes”. Nothing was changed")
 	anna.callAPI(http.MethodPost, "/v1/disks", map[string]string{"device": disks[0].Device, "typed": disks[0].Name}, &struct{}{})
 	waitUntil(t, m, "it moves", func() bool {
 		page, _ := m.GetPage(t.Context(), "/")
