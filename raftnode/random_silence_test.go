@@ -1,6 +1,7 @@
 package raftnode_test
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"slices"
@@ -22,6 +23,7 @@ func TestRandomSilences(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		s := &silenceScenario{testEnv: newTestEnv(t, ctx, seed, rand.NewPCG(seed, 55)), silent: map[*raftnodetest.Box]ident.ReplicaID{}}
+		s.reporters = map[*raftnodetest.Box]*raftnodetest.Box{}
 		s.c = raftnodetest.New(t, raftnodetest.Config{Seed: seed, RetainedLogEntries: 16, CompactionThreshold: 48, AbsenceHourLength: 200 * time.Millisecond, Logger: testLogger()})
 		defer s.tearDown()
 		s.setUp()
@@ -53,6 +55,9 @@ func TestRandomSilences(t *testing.T) {
 type silenceScenario struct {
 	*testEnv
 	silent map[*raftnodetest.Box]ident.ReplicaID // the silenced boxes, with their replicas of the space
+	// reporters has the box whose keeper reported each box. A report outlasts the return of its box,
+	// so a later one by another keeper would confirm it.
+	reporters map[*raftnodetest.Box]*raftnodetest.Box
 	// hadSurplus has the IDs of the boxes that held one of too many copies, before the circle marked
 	// them as silent. The planner may drop such a copy, and prefers one that has not caught up.
 	hadSurplus sync.Map
@@ -121,8 +126,9 @@ func (s *silenceScenario) silenceHolder() {
 			cutBothWays(s.testEnv, victim, o)
 		}
 	}
-	if s.rng.IntN(3) == 0 {
-		_ = s.reachableBoxes()[0].ReportLost(s.ctx, victim) // without the report, the box is silent later
+	if by := s.reachableBoxes()[0]; s.rng.IntN(3) == 0 && cmp.Or(s.reporters[victim], by) == by {
+		s.reporters[victim] = by
+		_ = by.ReportLost(s.ctx, victim) // without the report, the box is silent later
 	}
 }
 
