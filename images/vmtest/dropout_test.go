@@ -71,15 +71,11 @@ func TestDiskDropout_WithFriend(t *testing.T) {
 }
 
 // TestDiskDropout_BootDisk unplugs the USB disk from which a box has booted. The box explains the
-// problem without its root file system, and reboots when the disk returns. A boot alone can take
-// longer than maxRecoveryTime in an emulator, so the test first measures one after a power cut.
+// problem without its root file system, and reboots when the disk returns.
 func TestDiskDropout_BootDisk(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	c, m := startClaimedBox(t, Config{DirectBoot: true, BootFromUSB: true})
 	d := &dropoutFixture{testUser: newUser(t, m, "anna", testPassword), image: c.DiskImagePath}
-	m.CutPower()
-	d.machine = startMachine(t, c)
-	d.bootTime = d.waitAtMost(3*time.Minute, "the box accepts a write after a power cut", func() bool { return d.writeNextFile(t.Context()) })
 	d.dropOutUnderLoad(d.expectDisconnectedPage)
 	d.expectFault("was disconnected once")
 }
@@ -100,9 +96,8 @@ func newUSBDisk(t *testing.T) string {
 // dropoutFixture is the keeper of a box with a USB disk that QEMU knows as usbDiskID.
 type dropoutFixture struct {
 	*testUser
-	image        string        // the disk's image file
-	bootTime     time.Duration // of this machine, if it must reboot after a dropout
-	acknowledged atomic.Int64  // the test files below this number were acknowledged
+	image        string       // the disk's image file
+	acknowledged atomic.Int64 // the test files below this number were acknowledged
 }
 
 // waitAtMost waits until cond returns true, and returns how long that took.
@@ -176,7 +171,10 @@ func (d *dropoutFixture) dropOutUnderLoad(whileUnplugged func()) {
 		defer close(loadStopped)
 		for ctx.Err() == nil {
 			if !d.writeNextFile(ctx) {
+				// A write that starts during a reboot waits for QEMU's ever slower connection attempts.
+				// The health check gives up sooner, so it finds the box as soon as it is back.
 				time.Sleep(pollInterval)
+				_ = d.machine.WaitUntil(ctx, d.isHealthy) // on error, the test is ending
 			}
 		}
 	}()
@@ -189,10 +187,9 @@ func (d *dropoutFixture) dropOutUnderLoad(whileUnplugged func()) {
 	runMonitorCommands(d.t, d.machine, "drive_add 0 "+driveArg(drive, d.image)+",file.locking=off", "device_add usb-storage,id="+usbDiskID+",drive="+drive)
 	took := d.waitAtMost(maxRecoveryTime, "init has noticed the dropout", func() bool { return dropouts() > earlierDropouts })
 	before = d.acknowledged.Load()
-	limit := max(maxRecoveryTime, d.bootTime*3/2)
-	took += d.waitAtMost(2*limit, "the box accepts writes", func() bool { return d.acknowledged.Load() > before+1 }) // the first may have been in flight
-	if d.t.Logf("serving again %.1f s after the disk returned", took.Seconds()); took > limit {
-		d.t.Errorf("the limit is %v", limit)
+	took += d.waitAtMost(2*maxRecoveryTime, "the box accepts writes", func() bool { return d.acknowledged.Load() > before+1 }) // the first may have been in flight
+	if d.t.Logf("serving again %.1f s after the disk returned", took.Seconds()); took > maxRecoveryTime {
+		d.t.Errorf("the limit is %v", maxRecoveryTime)
 	}
 	stopLoad()
 	<-loadStopped
