@@ -130,6 +130,7 @@ func (b *branchDiff) mergeLiveTree(dir NodeID, isRevived bool) {
 		case e.IsDir && (isNew || revives):
 			b.ensureDir(e.Node)
 		case revives:
+			b.mergeNewFile(e) // a journal may have brought the target the newest version, but not the older ones
 			b.reviveFile(e)
 		case !e.IsDir:
 			b.mergeNewFile(e)

@@ -361,3 +361,19 @@ func TestBranchWrites_OldWriteDoesNotRewindDate(t *testing.T) {
 		t.Errorf("all clocks are right; a replica that starts is %d h ahead and sees %d locks", (now-target.now)/millisPerHour, len(target.view().Locks(Clock{now, target.now})))
 	}
 }
+
+// A box's journal can bring the target an edit of a file that only the branch has. The merge must
+// still bring the version that the edit replaced.
+func TestBranchWrites_KeepVersionWhoseSuccessorArrivedFirst(t *testing.T) {
+	s := newTestSpace(t)
+	branch := s.fork()
+	branch.put("/f", "first")
+	edit := branch.newWrite(bob, branch.putOp("/f", "second"))
+	branch.wantStatus(branch.apply(edit), Done)
+	s.apply(edit)
+
+	s.mergeBranch(branch)
+	if got := slices.Sorted(maps.Values(s.tree())); !slices.Equal(got, []string{"first", "second"}) {
+		t.Errorf("the tree is %v, want both versions", s.tree())
+	}
+}
