@@ -171,10 +171,7 @@ func (d *dropoutFixture) dropOutUnderLoad(whileUnplugged func()) {
 		defer close(loadStopped)
 		for ctx.Err() == nil {
 			if !d.writeNextFile(ctx) {
-				// A write that starts during a reboot waits for QEMU's ever slower connection attempts.
-				// The health check gives up sooner, so it finds the box as soon as it is back.
 				time.Sleep(pollInterval)
-				_ = d.machine.WaitUntil(ctx, d.isHealthy) // on error, the test is ending
 			}
 		}
 	}()
