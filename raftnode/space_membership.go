@@ -2,7 +2,6 @@ package raftnode
 
 import (
 	"context"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -68,12 +67,12 @@ func (s *Space) askLeaderForMembership(ctx context.Context) {
 	if err != nil || s.core.rpc.Call(ctx, leader, serviceStatus, statusRequest{}, &reply) != nil {
 		return
 	}
-	i := slices.IndexFunc(reply.Shards, func(sh ShardStatus) bool { return sh.Shard == s.id && sh.IsLeader })
-	if i < 0 {
+	sh := reply.shardStatus(s.id)
+	if !sh.IsLeader {
 		return
 	}
 	m := confstate.EmptyMembership()
-	for _, r := range reply.Shards[i].Members {
+	for _, r := range sh.Members {
 		addMember(&m, r.ReplicaID, r.Box, r.IsVoter)
 	}
 	s.reportedMembership.latest.Store(&membershipReport{m, time.Now()})
