@@ -381,11 +381,10 @@ func TestProgramRecords_DoubleTakeoverKeepsOneHistory(t *testing.T) {
 		takeOver(oak, "Mill Lane")
 		must(t, h.install(oak, secretVariable("KEY", "new")))
 		mill.Start()
-		v.WaitUntil("oak sees the fork", 5*time.Minute, func() bool { return oak.RejoinManager().Fork() != nil })
+		// A box that knows of the fork admits the other side without an approval.
+		v.WaitUntil("both see the fork", 5*time.Minute, func() bool { return oak.RejoinManager().Fork() != nil && mill.RejoinManager().Fork() != nil })
 		key, err := oak.Authenticator().UnlockKeeperKey(ctx, mustAccountID(t, oak, "bela"), appliancetest.PasswordFor("bela"))
 		must(t, errors.Join(err, oak.RejoinManager().ChooseSide("Mill Lane", key)))
-		v.WaitUntil("oak asks to rejoin", 2*time.Minute, func() bool { return len(mill.RejoinManager().PendingRequests()) == 1 })
-		must(t, mill.RejoinManager().Approve(ctx, oak.ID()))
 		v.WaitUntil("oak gives way", 2*time.Minute, func() bool { return len(oak.Log.LinesContaining("yielding to the other side of the fork")) > 0 })
 		oak.Stop()
 		oak.Start()
