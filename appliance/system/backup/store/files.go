@@ -83,7 +83,7 @@ func (d *Dir) createObjectsDir() error {
 	if err = cmp.Or(err, disk.SyncFileSystem(d.dir)); err != nil {
 		return errors.Join(err, os.RemoveAll(staging))
 	}
-	return cmp.Or(os.Rename(staging, objects), d.fs.SyncDir(d.dir))
+	return d.rename(staging, objects)
 }
 
 // writeObject creates the file of an object, without syncing it.
@@ -126,10 +126,28 @@ func (d *Dir) replaceFile(file string, write func(vfs.File) error) error {
 		_ = d.fs.Remove(temporary) // it only takes room
 		return err
 	}
-	if err := d.fs.Rename(temporary, file); err != nil {
+	return d.rename(temporary, file)
+}
+
+// rename renames a synced file or directory within its directory, durably.
+func (d *Dir) rename(from, to string) error {
+	if d.fileSystem.clusterSize == 0 {
+		return cmp.Or(d.fs.Rename(from, to), d.fs.SyncDir(path.Dir(to)))
+	}
+	// FAT stores the size and location of a file in its directory entry, and Linux updates the entry
+	// only when the file is synced under its new name. Until then, the entry points to nothing, or to
+	// the clusters of the replaced file. Those are not freed while that file is open.
+	if replaced, err := d.fs.OpenFile(to, os.O_RDONLY); err == nil {
+		defer replaced.Close()
+	}
+	if err := cmp.Or(d.fs.Rename(from, to), d.fs.SyncDir(path.Dir(to))); err != nil {
 		return err
 	}
-	return d.fs.SyncDir(path.Dir(file))
+	f, err := d.fs.OpenFile(to, os.O_RDONLY)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(f.Sync(), f.Close(), d.fs.SyncDir(path.Dir(to)))
 }
 
 // maxSingleSyncs is the largest number of files that are synced one by one. Syncing the whole file

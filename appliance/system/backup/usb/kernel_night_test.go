@@ -41,8 +41,8 @@ func TestMain(m *testing.M) {
 }
 
 // TestKernel_DisksSurviveBeingPulledOut pulls a USB disk out of a virtual machine with the images'
-// Debian kernel, again and again while it is being written. The host's kernel may lack FAT and exFAT.
-// The test program must be linked statically.
+// Debian kernel, again and again: in turns right after a commit, and while it is being written. The
+// host's kernel may lack FAT and exFAT. The test program must be linked statically.
 func TestKernel_DisksSurviveBeingPulledOut(t *testing.T) {
 	kernel, err := (&debian.PackageStore{}).FetchKernel(t.Context(), "amd64")
 	testkit.Must(t, err)
@@ -104,14 +104,21 @@ func runGuest() error {
 	}
 	fmt.Println("guest: ready")
 	disks := NewDisks(&Machine{RootFS: os.DirFS("/"), MountDir: "/mnt"})
-	for committed := map[string]int{}; ; time.Sleep(200 * time.Millisecond) {
+	for committed, round := map[string]int{}, 0; ; time.Sleep(200 * time.Millisecond) {
 		for _, v := range disks.Volumes() {
 			m, err := disks.Mount(v.ID, true)
 			if err != nil {
 				return err
 			}
-			count := committed[v.ID]
-			err = checkAndWrite(m.Path, &count)
+			count, afterCommit := committed[v.ID], func() {}
+			if round++; round%2 == 1 {
+				afterCommit = func() {
+					for len(disks.Volumes()) > 0 {
+						time.Sleep(200 * time.Millisecond)
+					}
+				}
+			}
+			err = checkAndWrite(m.Path, &count, afterCommit)
 			if committed[v.ID] = count; !errors.Is(m.Close(), ErrUnplugged) {
 				return err
 			}
@@ -126,8 +133,9 @@ func guestObject(n int) (format.Name, []byte) {
 }
 
 // checkAndWrite adds snapshots until an error occurs. After the first, it reads everything back, since
-// new files would overwrite those whose clusters are marked as free.
-func checkAndWrite(root string, committed *int) error {
+// new files would overwrite those whose clusters are marked as free. After the second, it calls
+// afterCommit.
+func checkAndWrite(root string, committed *int, afterCommit func()) error {
 	ctx, own := context.Background(), bytes.Repeat([]byte("mine"), 50_000)
 	if *committed == 0 {
 		os.WriteFile(root+"/Taxes.txt", own, 0o600)
@@ -143,7 +151,10 @@ func checkAndWrite(root string, committed *int) error {
 			err = fmt.Errorf("committed object %d is missing", n)
 		}
 	}
-	for isFirst := true; err == nil; isFirst = false {
+	if count := dir.Usage().Snapshots; err == nil && count < *committed/100 {
+		err = fmt.Errorf("%d of %d committed snapshots are left", count, *committed/100)
+	}
+	for run := 0; err == nil; run++ {
 		end := *committed + 100
 		for n := *committed; n < end && err == nil; n++ {
 			name, data := guestObject(n)
@@ -156,14 +167,16 @@ func checkAndWrite(root string, committed *int) error {
 		if err == nil {
 			*committed = end
 		}
-		if err == nil && isFirst {
+		if err == nil && run == 0 {
 			os.WriteFile("/proc/sys/vm/drop_caches", []byte("3"), 0)
 			if err = dir.Scrub(ctx); dir.Usage().Dropped > 0 {
 				return fmt.Errorf("%d files were damaged", dir.Usage().Dropped)
 			} else if b, _ := os.ReadFile(root + "/Taxes.txt"); !bytes.Equal(b, own) {
 				return errors.New("the user's own file has changed")
 			}
-			fmt.Println("guest: committed and checked", end, "objects")
+		} else if err == nil && run == 1 {
+			fmt.Println("guest: committed", end, "objects")
+			afterCommit()
 		}
 	}
 	return err
