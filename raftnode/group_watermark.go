@@ -82,11 +82,17 @@ func (g *raftGroup) checkSoleVoterRollback(from ident.BoxID) {
 // space's replica would learn its correct ID from the circle state, but the circle shard's replica
 // cannot, because it stores that outdated state itself. If another box confirms the data loss, the
 // method therefore treats the circle shard's log as lost, which starts its repair.
+//
+// It does the same if the local circle state assigns id to this box. A request for a new ID can
+// time out and still commit later, when the replica has already restarted under its old ID.
 func (g *raftGroup) handleOtherReplicaID(id ident.ReplicaID) {
-	if g.shard != ident.CircleShard || id < g.id || g.localReplica.timeWithoutLeader() < 2*partitionTimeout && !g.membership.IsSoleVoter(g.id) {
+	if g.shard != ident.CircleShard || id < g.id {
 		return
 	}
-	if _, was := g.core.watermarkTracker.RollbackOf(g.shard, id); was {
+	p, _ := g.core.circleReader.placement(g.shard)
+	_, isRolledBack := g.core.watermarkTracker.RollbackOf(g.shard, id)
+	isCutOff := g.localReplica.timeWithoutLeader() >= 2*partitionTimeout || g.membership.IsSoleVoter(g.id)
+	if isRolledBack && isCutOff || p.ReplicaIDOnBox(g.core.cfg.Box) == id {
 		g.core.hooks.onLogLost(g)
 	}
 }

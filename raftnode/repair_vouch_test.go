@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/placement"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -156,6 +158,33 @@ func TestVouch_RefusedForUnknownReplica(t *testing.T) {
 		if !b.Node.WouldVouchFor(ctx, space, a.BoxKey.BoxID(), id) {
 			t.Error("b does not vouch for the other one of two")
 		}
+	})
+}
+
+// TestVouch_NewReplicaIDCommitsAfterRestart assigns b a new ID in the circle shard while its replica
+// runs, as a request does that commits after b has given up on it.
+func TestVouch_NewReplicaIDCommitsAfterRestart(t *testing.T) {
+	withThreeHouses(t, raftnodetest.Config{}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
+		waitForVoterCount(t, ctx, c, ident.CircleShard, 3)
+		a, b := c.Box("a"), c.Box("b")
+		var p circlestate.Placement
+		mustSucceed(t, a.Node.ViewCircleState(func(v circlestate.View) error {
+			p, _ = v.Placement(ident.CircleShard)
+			return nil
+		}))
+		replicas := slices.DeleteFunc(p.Replicas, func(r placement.Replica) bool { return r.Box == b.BoxKey.BoxID() })
+		replicas = append(replicas, placement.Replica{ID: p.NextReplicaID, Box: b.BoxKey.BoxID(), Role: placement.Voter})
+		renumber := circlestate.SetPlacement{Shard: ident.CircleShard, IfVersion: p.ModifiedAtIndex, Replicas: replicas, NextReplicaID: p.NextReplicaID + 1}
+		if out, err := a.Node.ProposeCommand(ctx, circlestate.Command{SetPlacement: &renumber}); err != nil || out.Code != circlestate.Done {
+			t.Fatalf("renumber: %v, %v", out.Code, err)
+		}
+		time.Sleep(time.Minute)
+		if ok, err := c.HasVotersExactlyOn(ctx, ident.CircleShard, "a", "b", "c"); !ok || err != nil {
+			t.Fatalf("b does not vote again (%v)", err)
+		}
+		a.Crash()
+		time.Sleep(time.Minute)
+		setCopyCount(t, ctx, b, space, 2)
 	})
 }
 
