@@ -74,7 +74,7 @@ func TestDiskDropout_WithFriend(t *testing.T) {
 // problem without its root file system, and reboots when the disk returns.
 func TestDiskDropout_BootDisk(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
-	c, m := startClaimedBox(t, Config{DirectBoot: true, BootFromUSB: true})
+	c, m := startClaimedBox(t, Config{DirectBoot: true, BootFromUSB: true, ExtraQEMUArgs: []string{"-no-reboot"}})
 	d := &dropoutFixture{testUser: newUser(t, m, "anna", testPassword), image: c.DiskImagePath}
 	d.dropOutUnderLoad(d.expectDisconnectedPage)
 	d.expectFault("was disconnected once")
@@ -183,6 +183,9 @@ func (d *dropoutFixture) dropOutUnderLoad(whileUnplugged func()) {
 	drive := fmt.Sprint("replugged", earlierDropouts) // QEMU releases the old drive and its lock asynchronously
 	runMonitorCommands(d.t, d.machine, "drive_add 0 "+driveArg(drive, d.image)+",file.locking=off", "device_add usb-storage,id="+usbDiskID+",drive="+drive)
 	took := d.waitAtMost(maxRecoveryTime, "init has noticed the dropout", func() bool { return dropouts() > earlierDropouts })
+	if d.machine.BootFromUSB {
+		took += d.rebootInNewQEMU()
+	}
 	before = d.acknowledged.Load()
 	took += d.waitAtMost(2*maxRecoveryTime, "the box accepts writes", func() bool { return d.acknowledged.Load() > before+1 }) // the first may have been in flight
 	if d.t.Logf("serving again %.1f s after the disk returned", took.Seconds()); took > maxRecoveryTime {
@@ -191,6 +194,24 @@ func (d *dropoutFixture) dropOutUnderLoad(whileUnplugged func()) {
 	stopLoad()
 	<-loadStopped
 	d.checkAcknowledgedFiles()
+}
+
+// rebootInNewQEMU waits until the box reboots, which ends a QEMU with -no-reboot. It then starts QEMU
+// again, and returns how long it has waited. In the same QEMU process, a second boot would take about
+// 20 seconds longer than the first, and the test would measure the emulator.
+func (d *dropoutFixture) rebootInNewQEMU() time.Duration {
+	d.t.Helper()
+	begin, m := time.Now(), d.machine
+	select {
+	case <-m.exited:
+	case <-time.After(maxRecoveryTime):
+		d.t.Fatal("the box does not reboot")
+	}
+	d.t.Logf("the box reboots after %.1f s", time.Since(begin).Seconds())
+	if err := m.startQEMU(exec.CommandContext(d.t.Context(), m.cmd.Path, m.cmd.Args[1:]...)); err != nil {
+		d.t.Fatal(err)
+	}
+	return time.Since(begin)
 }
 
 // expectDisconnectedPage checks that the box reports the missing disk, and never advises a reset on

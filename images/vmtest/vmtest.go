@@ -109,7 +109,7 @@ func Start(ctx context.Context, c Config) (*Machine, error) {
 	if c.MemoryMiB == 0 {
 		c.MemoryMiB = 1024
 	}
-	m := &Machine{Config: c, exited: make(chan struct{})}
+	m := &Machine{Config: c}
 	netdev, err := m.setUpNetwork()
 	if err != nil {
 		return nil, fmt.Errorf("start machine: %w", err)
@@ -124,10 +124,19 @@ func Start(ctx context.Context, c Config) (*Machine, error) {
 	if c.TAP != nil {
 		args = append([]string{"ip", "netns", "exec", c.TAP.Namespace}, args...)
 	}
-	m.cmd = exec.CommandContext(ctx, args[0], args[1:]...)
+	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	if c.HouseNetwork != nil {
-		m.cmd = c.HouseNetwork.Command(ctx, args...) // "ip netns exec" replaces itself with QEMU
+		cmd = c.HouseNetwork.Command(ctx, args...) // "ip netns exec" replaces itself with QEMU
 	}
+	if err := m.startQEMU(cmd); err != nil {
+		return nil, fmt.Errorf("start machine: %w", err)
+	}
+	return m, nil
+}
+
+// startQEMU runs cmd as the machine's QEMU process. An earlier process must have exited.
+func (m *Machine) startQEMU(cmd *exec.Cmd) error {
+	m.cmd, m.exited = cmd, make(chan struct{})
 	var stderr bytes.Buffer
 	m.cmd.Stderr = &stderr
 	// A test that times out runs no cleanup, so the kernel must end QEMU. It does that when the thread
@@ -139,14 +148,11 @@ func Start(ctx context.Context, c Config) (*Machine, error) {
 		defer runtime.UnlockOSThread()
 		started <- m.cmd.Start()
 		if err := m.cmd.Wait(); err != nil && stderr.Len() > 0 {
-			os.WriteFile(filepath.Join(c.Dir, "qemu.log"), stderr.Bytes(), 0o644)
+			os.WriteFile(filepath.Join(m.Dir, "qemu.log"), stderr.Bytes(), 0o644)
 		}
 		close(m.exited)
 	}()
-	if err := <-started; err != nil {
-		return nil, fmt.Errorf("start machine: %w", err)
-	}
-	return m, nil
+	return <-started
 }
 
 // setUpNetwork chooses the host port for the machine's web pages and returns the value of QEMU's
