@@ -53,6 +53,11 @@ func (g *raftGroup) canShrinkTo(target []ident.ReplicaID) bool {
 	if !confstate.IsMajorityOf(target, g.onlineReplicas(target)) {
 		return false
 	}
+	// A removal that cannot commit now would stay in the log. It could commit when the leaving box
+	// has been readmitted, and make that box delete a copy that is wanted again.
+	if !g.membership.IsMajority(g.onlineReplicas(g.membership.Voters())) {
+		return false
+	}
 	// mutant: remove a voter before its chunks are replicated
 	if g.shard == ident.CircleShard {
 		return true

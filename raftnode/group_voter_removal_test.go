@@ -228,3 +228,35 @@ func TestVoterSwap_ResumesPromptlyAfterInterruption(t *testing.T) {
 		c.Close()
 	})
 }
+
+// TestVoterRemoval_NotProposedWithoutMajority readmits a box right after a takeover, before its
+// space has begun a new era. A removal that the leader had logged in the meantime would commit with
+// the returning box's vote, and make that box delete the only other copy.
+func TestVoterRemoval_NotProposedWithoutMajority(t *testing.T) {
+	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitForVoterCount(t, ctx, c, ident.CircleShard, 2)
+		space := createSpace(t, ctx, c, 2)
+		// Box b does not lead the circle, so it can take over while it still leads the space.
+		leader, other := c.Box("b"), c.Box("a")
+		waitUntil(t, ctx, "b leads the space", func() bool {
+			mustPut(t, ctx, leader, space, "x", []byte(time.Now().String()))
+			return shardStatusAt(t, ctx, leader, space).IsLeader
+		})
+		time.Sleep(time.Minute) // the group sleeps, so its leader steps down later
+		before := shardStatusAt(t, ctx, other, space).LocalReplicaID
+
+		c.Network.Partition([]ident.BoxID{other.BoxKey.BoxID()})
+		waitUntil(t, ctx, "the takeover begins", func() bool { return leader.TakeOver(ctx, other.BoxKey.BoxID()) == nil })
+		time.Sleep(3 * time.Second)
+		c.Network.Heal()
+		mustSucceed(t, c.Rejoin(ctx, other.Name))
+		time.Sleep(time.Minute)
+
+		if eraAt(t, leader, space) != 0 {
+			t.Fatal("the space began a new era before the box returned")
+		}
+		if got := shardStatusAt(t, ctx, other, space).LocalReplicaID; got != before {
+			t.Errorf("the returning box replaced its complete replica %d with replica %d", before, got)
+		}
+	})
+}
