@@ -191,7 +191,8 @@ func TestParkedWrites_DeletionsOvertake(t *testing.T) {
 	})
 }
 
-// restoreContent restores the trash at a box item by item, and reports whether it had data.
+// restoreContent restores the trash at a box item by item, and reports whether it had data. It
+// deletes other files of the same size again, so that a later call finds them.
 func restoreContent(ctx context.Context, b *raftnodetest.Box, space ident.ShardID, data []byte) bool {
 	s := b.Node.Space(space)
 	trash, _ := s.ListTrash(ctx, "", 1000)
@@ -203,6 +204,9 @@ func restoreContent(ctx context.Context, b *raftnodetest.Box, space ident.ShardI
 		e, _ := s.Stat(ctx, out.Name)
 		if got, err := io.ReadAll(s.Open(ctx, e.Content)); err == nil && bytes.Equal(got, data) {
 			return true
+		}
+		if _, _, err := b.Remove(ctx, space, out.Name); err != nil {
+			return false
 		}
 	}
 	return false
