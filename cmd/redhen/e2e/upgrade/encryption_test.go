@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -40,6 +41,12 @@ func TestEncryption_MigratesBoxOfSecondRelease(t *testing.T) {
 	keyFile, err := os.ReadFile(filepath.Join(b.StateDir, statedir.KeyFile))
 	must(t, err)
 	secrets := append(c.storeMarkedData("before"), strings.Split(string(keyFile), "\n")[1])
+	// A running box may delete files with these texts, such as a redo log, and only the wipe erases
+	// those. A restart and a trim leave the texts only in the files that the migration must erase.
+	c.restartBox(1, current)
+	c.waitUntilSafe(2)
+	must(t, exec.Command("sync", "--file-system", v.Dir).Run())
+	must(t, exec.Command("fstrim", v.Dir).Run())
 	const deletedText = "deleted before the migration"
 	deleted := filepath.Join(v.Dir, "deleted")
 	must(t, os.WriteFile(deleted, []byte(strings.Repeat(deletedText, 10<<20)), 0o600))
