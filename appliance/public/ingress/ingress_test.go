@@ -153,17 +153,18 @@ func (e *testEnv) openStream(_ context.Context, to ident.BoxID, protocol string)
 		return nil, err
 	}
 	defer l.Close()
-	go func() {
-		c, err := l.Accept()
-		if err == nil {
-			defer c.Close()
-			e.houses[i].listener.HandleStream(e.ctx, "", tappedStream{c.(*net.TCPConn), &e.recorder})
-		}
-	}()
 	c, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
 		return nil, err
 	}
+	house, err := l.Accept() // closing the listener would reset a connection that is not accepted yet
+	if err != nil {
+		return nil, errors.Join(err, c.Close())
+	}
+	go func() {
+		defer house.Close()
+		e.houses[i].listener.HandleStream(e.ctx, "", tappedStream{house.(*net.TCPConn), &e.recorder})
+	}()
 	return tappedStream{c.(*net.TCPConn), &e.recorder}, nil
 }
 
