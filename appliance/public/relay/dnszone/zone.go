@@ -22,7 +22,8 @@ const (
 	nameServerTTL = 3600
 
 	// challengeTTL keeps TXT records out of caches. A name and its wildcard are validated seconds
-	// apart, with different values under the same name.
+	// apart, with different values under the same name. It also applies to the absence of a
+	// challenge: a late query of a failed validation would otherwise fail the next one too.
 	challengeTTL = 0
 
 	maxTXTStringBytes = 255 // RFC 1035 §3.3
@@ -79,6 +80,9 @@ func (c *Config) answer(q dns.Question, reply *dns.Msg) {
 	reply.Answer = slices.DeleteFunc(records, func(r dns.RR) bool { return r.Header().Rrtype != q.Qtype })
 	if len(reply.Answer) == 0 {
 		reply.Ns = []dns.RR{c.soa(c.Zone + ".")}
+		if strings.HasPrefix(strings.ToLower(q.Name), "_acme-challenge.") {
+			reply.Ns[0].Header().Ttl = challengeTTL
+		}
 	}
 }
 

@@ -99,6 +99,23 @@ func TestRespond_Answers(t *testing.T) {
 	}
 }
 
+// Resolvers keep a negative answer for the TTL of its SOA record (RFC 2308 §5). One that minimizes
+// its queries may ask for type A first (RFC 9156).
+func TestRespond_MissingChallengeIsNotCached(t *testing.T) {
+	for name, want := range map[string]uint32{
+		"_acme-challenge.sizes.eggs.test.":    0,
+		"_ACME-Challenge.oak.hens.eggs.test.": 0,
+		"a.oak.hens.eggs.test.":               30,
+	} {
+		for _, recordType := range []uint16{dns.TypeTXT, dns.TypeA} {
+			reply := ask(t, new(dns.Msg).SetQuestion(name, recordType), overUDP)
+			if len(reply.Ns) != 1 || reply.Ns[0].Header().Ttl != want {
+				t.Errorf("%s: got the authority section %v, want one record with TTL %d", name, reply.Ns, want)
+			}
+		}
+	}
+}
+
 func TestRespond_Truncates(t *testing.T) {
 	for _, c := range []struct {
 		label     string
