@@ -40,6 +40,9 @@ func TestSecondRelay_TakesOverLoginAndRenewal(t *testing.T) {
 		dora.waitForLoginPage(hensURL)
 		browser.logIn(hensURL, mill.keeper().Login)
 		n.measure("loss of the first relay to login", outage, dnsFailoverGoal)
+		// The CA's resolver may ask the dead relay for a minute, so the first attempts can fail. The
+		// wait therefore begins only when the renewal is due.
+		time.Sleep(time.Until(oldExpiry.Add(-time.Minute)))
 		for _, b := range []*box{mill, oak} {
 			b.waitForName("a renewed certificate", func(s api.DomainStatus) bool { return s.CertExpiry.After(oldExpiry.Add(time.Minute)) })
 		}
