@@ -190,14 +190,14 @@ func (l *Log) records() map[string]record {
 
 func valueName(user ident.AccountID) string { return vault.AccountValueName(user, "notices") }
 
-// currentNotices combines a user's stored notices with those that this box has yet to store.
-func (l *Log) currentNotices(user ident.AccountID, stored []byte) (map[Kind]Notice, error) {
+// currentNotices combines a user's stored notices with the records that this box has yet to store.
+func (l *Log) currentNotices(user ident.AccountID, stored []byte, records map[string]record) (map[Kind]Notice, error) {
 	var notices map[Kind]Notice
 	if json.Unmarshal(stored, &notices) != nil || notices == nil { // a damaged value must not block new notices
 		notices = map[Kind]Notice{}
 	}
 	maps.DeleteFunc(notices, func(_ Kind, n Notice) bool { return n.IsDismissed && !l.isRecent(n.Last, Retention) })
-	for _, r := range l.records() {
+	for _, r := range records {
 		if r.User == user && r.NeedsStore {
 			existing, err := l.AllCredentials(user)
 			if err != nil {
@@ -211,15 +211,17 @@ func (l *Log) currentNotices(user ident.AccountID, stored []byte) (map[Kind]Noti
 
 // Notices returns a user's notices, newest first. It needs no other box.
 func (l *Log) Notices(user ident.AccountID) ([]Notice, error) {
+	// A delivery moves a notice from the records to the vault, so the records must be read first.
+	records := l.records()
 	stored, _ := l.cfg.Vault.Get(valueName(user)) // most users have none, and a new box may lack the vault's key
-	notices, err := l.currentNotices(user, stored)
+	notices, err := l.currentNotices(user, stored, records)
 	return slices.SortedFunc(maps.Values(notices), func(a, b Notice) int { return cmp.Or(b.Last.Compare(a.Last), cmp.Compare(a.Kind, b.Kind)) }), err
 }
 
 // Dismiss marks a user's notices as seen, except for those that have changed after seenUntil.
 func (l *Log) Dismiss(ctx context.Context, user ident.AccountID, seenUntil time.Time) error {
 	return l.cfg.Vault.Update(ctx, valueName(user), func(old []byte) ([]byte, error) {
-		notices, err := l.currentNotices(user, old)
+		notices, err := l.currentNotices(user, old, l.records()) // a delivery in between makes Update try again
 		if err != nil {
 			return nil, err
 		}
