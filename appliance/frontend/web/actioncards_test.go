@@ -20,7 +20,9 @@ func TestActionCards_AfterBoxIsLost(t *testing.T) {
 	w.offlineBoxes[testBoxKey(3).BoxID()] = true
 	ada, ben, cleo := w.newLoggedInBrowser("ada"), w.newLoggedInBrowser("ben"), w.newLoggedInBrowser("cleo")
 	cleo.Get("/").WantHTML("@deed.silent|place=Hilda at Hill Farm", `href="/circle/new"`)
-	cleo.Get("/circle/new").WantHTML("@new.gone.head", "@replace.waiting|names=Ada Brown and Ben Carter", "@hello.replace", "“cleo”")
+	cleo.Get("/circle/new").WantHTML("@new.gone.head", "@replace.waiting|names=Ada Brown and Ben Carter", "@hello.replace", "“cleo”", "@new.get.later")
+	cleo.Get("/circle/gone?box=Hilda").Click("@new.title").WantText("@new.gone.head")
+	ben.Get("/circle/gone?box=Hilda").WantNo("/circle/new")
 
 	ada.PostForm("/circle/gone", "box", "Hilda", "fate", "stolen", "confirm", "Hill Farm", "password", testPassword)
 	res := ada.Get("/circle").WantHTML("Ada Brown reported Hilda at Hill Farm as stolen.", "@fault.gone-waits.do|asked=Ben Carter")

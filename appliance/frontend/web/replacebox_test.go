@@ -60,7 +60,7 @@ func TestReplaceBox_FriendsConfirmAndOwnerSeesProgress(t *testing.T) {
 	if b, _ := w.Roster().Box(old.ID); b.Status != roster.StatusLost || b.ReplacedBy != testBoxKey(4).BoxID() {
 		t.Fatalf("the old box is %+v", b)
 	}
-	cleo.Get("/circle/new").WantHTML("@new.gone.done", "New box set up")
+	cleo.Get("/circle/new").WantHTML("@new.gone.done", "@new.gone.former|place=Hilda at Hill Farm", "New box set up")
 	cleo.Get("/").WantNo("/circle/new")
 	ada.Get("/circle/lost").WantHTML("Old box: Hilda at Hill Farm", `href="`+gone+`"`).WantNo("@circle.left")
 }

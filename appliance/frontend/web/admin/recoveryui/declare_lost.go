@@ -19,6 +19,7 @@ type declareLostBody struct {
 	ReplacementCandidates []string // boxes that can replace the lost one
 	TheftConsequences     string   // explains what it means for the data if the box was stolen
 	IsFormerMember        bool     // the box has left the circle, so it can be declared stolen but not lost
+	IsOwnOfflineBox       bool     // the user keeps the box, and may want to replace it
 	// CanSplitOff is true if the box can still be removed by splitting the circle. Unlike declaring
 	// the box lost or stolen, a split blames no one.
 	CanSplitOff bool
@@ -77,6 +78,7 @@ func (p *Pages) buildDeclareLostBody(q *page.Request) (body declareLostBody, r s
 		body.SignedSoFarText, body.SignaturesNeeded = q.Translate(key, "by", q.Translator.JoinList(pet.SignedBy), "since", q.FormatTime(pet.Since)), pet.SignaturesNeeded
 	}
 	me := q.UserSession.Account
+	body.IsOwnOfflineBox = found.Box.KeeperID == me && isOffline(r, found.Box)
 	body.RequiredSignersText, body.CanSign, body.NeedsRekey = found.EligibleSigners.Describe(q.Translator, me, body.SignaturesNeeded), found.EligibleSigners.CanSign(me), found.EligibleSigners.HasLostKey(me)
 	if body.SignedSoFarText == "" { // offer a choice of replacement only to the first keeper who signs
 		for _, b := range replacementCandidates(q.Circle.Roster(), r, found.Box) {
