@@ -127,19 +127,22 @@ func TestIssueCode_RejectsUnknownAccount(t *testing.T) {
 	}
 }
 
-// FuzzCode checks that every code that decodes has exactly one encoding.
+// FuzzCode checks that every code that decodes has exactly one encoding, except for the line breaks
+// that a pasted code may have. See tokenKey.
 func FuzzCode(f *testing.F) {
 	text := base64.RawURLEncoding.EncodeToString(make([]byte, oneTimeCodeSize))
 	f.Add(text)
 	f.Add(text[1:])
+	f.Add(text[:58] + "\r\n" + text[58:])
 	f.Add("")
+	withoutLineBreaks := strings.NewReplacer("\r", "", "\n", "").Replace
 	f.Fuzz(func(t *testing.T, s string) {
 		c, _, sig, err := decodeCode(s)
 		if err != nil {
 			return
 		}
 		b, err := binary.Append(nil, binary.BigEndian, c)
-		if again := base64.RawURLEncoding.EncodeToString(append(b, sig...)); err != nil || again != s {
+		if again := base64.RawURLEncoding.EncodeToString(append(b, sig...)); err != nil || again != withoutLineBreaks(s) {
 			t.Errorf("%q is read as %q, %v", s, again, err)
 		}
 	})
