@@ -124,6 +124,17 @@ func TestFromZip_RejectsBadZipWithMessage(t *testing.T) {
 	m.assertNoLeftovers(site.PublicDir)
 }
 
+func TestPublishSource_PublishesNothingIfTheExportedDraftIsDamaged(t *testing.T) {
+	m := editorForStore(t, spacetest.New(t), "ada")
+	m.mustResult(m.PublishSource(m.ctx, siteWithText("one").source()))
+	packed := buildZip(t, func(h *zip.FileHeader) { h.CRC32++ }, "public/index.html", "data/a/b.json", "next/c")
+	if _, err := m.PublishSource(m.ctx, draft.FromZip(bytes.NewReader(packed))); err == nil {
+		t.Error("the damaged ZIP file was accepted")
+	}
+	m.assertFolder(site.PublicDir, siteWithText("one"))
+	m.assertFolder(site.DraftDir, nil)
+}
+
 func FuzzAnyZipIsPublishedOrRefusedInWords(f *testing.F) {
 	f.Add(buildZip(f, nil, "a/index.html", `a\b.jpg`, "a/.git/x"))
 	f.Add(buildZip(f, nil, "public/index.html", "data/a/b.json", "next/c"))

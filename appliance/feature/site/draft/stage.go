@@ -38,20 +38,41 @@ func (d Publisher) ReplaceDraft(ctx context.Context, src Source) (Result, error)
 func (d Publisher) PublishSource(ctx context.Context, src Source) (Result, error) {
 	ctx = site.WithPublishing(ctx)
 	return d.withSource(ctx, src, func(b *sourceContents, r *Result) error {
-		err := d.withStagedFolder(ctx, b.pages, func(staged folderTree) error {
-			if err := d.applyUnlinkedPolicy(ctx, staged, src.Unlinked); err != nil {
+		if len(b.draft.files) == 0 || !d.lacksDraft(ctx) {
+			return d.publishPlan(ctx, b.pages, src.Unlinked, r)
+		}
+		// The draft is staged first, so that nothing is published if one of its files is damaged.
+		return d.withStagedFolder(ctx, b.draft, func(staged folderTree) error {
+			if err := d.publishPlan(ctx, b.pages, src.Unlinked, r); err != nil || !d.lacksDraft(ctx) {
 				return err
 			}
-			return d.publishFolder(ctx, publishOp{folder: staged}, r)
+			public, err := d.readTree(ctx, site.PublicDir)
+			if err != nil {
+				return err
+			}
+			return d.replaceDraftWithStaged(ctx, staged, public, &Result{})
 		})
-		if err == nil && r.Unchanged && len(b.pages.props()) > 0 {
-			err = d.setProps(ctx, site.PublicDir, b.pages.props())
-		}
-		if _, errNext := d.fs.Stat(ctx, site.DraftDir); err == nil && len(b.draft.files) > 0 && errors.Is(errNext, space.ErrNotFound) {
-			err = d.stageDraft(ctx, b.draft, &Result{})
-		}
-		return err
 	})
+}
+
+// lacksDraft reports whether the site is known to have no draft.
+func (d Publisher) lacksDraft(ctx context.Context) bool {
+	_, err := d.fs.Stat(ctx, site.DraftDir)
+	return errors.Is(err, space.ErrNotFound)
+}
+
+// publishPlan replaces all published files with those of p.
+func (d Publisher) publishPlan(ctx context.Context, p folderPlan, unlinked UnlinkedPolicy, r *Result) error {
+	err := d.withStagedFolder(ctx, p, func(staged folderTree) error {
+		if err := d.applyUnlinkedPolicy(ctx, staged, unlinked); err != nil {
+			return err
+		}
+		return d.publishFolder(ctx, publishOp{folder: staged}, r)
+	})
+	if err == nil && r.Unchanged && len(p.props()) > 0 {
+		err = d.setProps(ctx, site.PublicDir, p.props())
+	}
+	return err
 }
 
 // withSource reads src, restores the visitor records in it (data that visitors stored in an
@@ -81,15 +102,18 @@ func (d Publisher) stageDraft(ctx context.Context, p folderPlan, r *Result) erro
 	if err != nil {
 		return err
 	}
-	return d.withStagedFolder(ctx, p, func(staged folderTree) error {
-		if err := d.saveMergeBase(ctx, staged, public, false); err != nil {
-			return err
-		}
-		staged.fillResult(r)
-		a, err := d.forceMove(ctx, staged.path, site.DraftDir)
-		r.HousesWithCopyCount = a.DurableCopyCount
+	return d.withStagedFolder(ctx, p, func(staged folderTree) error { return d.replaceDraftWithStaged(ctx, staged, public, r) })
+}
+
+// replaceDraftWithStaged makes a staged folder the draft, with public as the base for later merges.
+func (d Publisher) replaceDraftWithStaged(ctx context.Context, staged, public folderTree, r *Result) error {
+	if err := d.saveMergeBase(ctx, staged, public, false); err != nil {
 		return err
-	})
+	}
+	staged.fillResult(r)
+	a, err := d.forceMove(ctx, staged.path, site.DraftDir)
+	r.HousesWithCopyCount = a.DurableCopyCount
+	return err
 }
 
 // folderPlan describes the contents that a folder should get.
