@@ -69,7 +69,8 @@ func buildMessage(s Server, message Message) (*gomail.Msg, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrRecipientRejected, err)
 	}
-	from.Name, to.Name = sanitizeHeader(message.SenderName), ""
+	// In a name that is not ASCII, net/mail leaves a backslash unencoded, which RFC 2047 forbids.
+	from.Name, to.Name = strings.ReplaceAll(sanitizeHeader(message.SenderName), `\`, "/"), ""
 	msg.FromMailAddress(from)
 	msg.ToMailAddress(to)
 	msg.Subject(sanitizeHeader(message.Subject))

@@ -45,7 +45,7 @@ func TestCleanAddress_ParsesUserInput(t *testing.T) {
 // FuzzNamesStayText checks that no circle or house name can inject a header, and that the subject
 // decodes to the sanitized name.
 func FuzzNamesStayText(f *testing.F) {
-	for _, name := range []string{"Hens", "Hühner 🐔", "a\r\nBcc: fox@example.org\r\n\r\nbody", `"x" <fox@example.org>, \`, "=?utf-8?q?a=0D=0Ab?=", "a\x00\u2028b\xff", strings.Repeat("ü", 2000), strings.Repeat("x", 2000)} {
+	for _, name := range []string{"Hens", "Hühner 🐔", `Hühner\Hof`, "a\r\nBcc: fox@example.org\r\n\r\nbody", `"x" <fox@example.org>, \`, "=?utf-8?q?a=0D=0Ab?=", "a\x00\u2028b\xff", strings.Repeat("ü", 2000), strings.Repeat("x", 2000)} {
 		f.Add(name, "hen@example.org")
 	}
 	f.Fuzz(func(t *testing.T, name, to string) {
