@@ -67,8 +67,11 @@ func TestExport_WritesEveryObjectOfABucket(t *testing.T) {
 		keys = append(keys, fmt.Sprint("data/", i))
 	}
 	_, client, space := runBoxWithBucket(t, t.TempDir())
-	if err := putKeysAsObjects(t.Context(), space, keys); err != nil {
-		t.Fatal(err)
+	// The new space must elect its leader before a thousand writers compete with it for the processor.
+	for _, batch := range [][]string{keys[:1], keys[1:]} {
+		if err := putKeysAsObjects(t.Context(), space, batch); err != nil {
+			t.Fatal(err)
+		}
 	}
 	e, err := newSpaceExporter(client, "backups", t.TempDir())
 	if err != nil {
