@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 	"unicode"
+	"unicode/utf8"
 
 	gomail "github.com/wneessen/go-mail"
 )
@@ -69,8 +70,11 @@ func buildMessage(s Server, message Message) (*gomail.Msg, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrRecipientRejected, err)
 	}
-	// In a name that is not ASCII, net/mail leaves a backslash unencoded, which RFC 2047 forbids.
-	from.Name, to.Name = strings.ReplaceAll(sanitizeHeader(message.SenderName), `\`, "/"), ""
+	from.Name, to.Name = sanitizeHeader(message.SenderName), ""
+	if len(from.Name) != utf8.RuneCountInString(from.Name) {
+		// In a name that is not ASCII, net/mail leaves a backslash unencoded, which RFC 2047 forbids.
+		from.Name = strings.ReplaceAll(from.Name, `\`, "/")
+	}
 	msg.FromMailAddress(from)
 	msg.ToMailAddress(to)
 	msg.Subject(sanitizeHeader(message.Subject))

@@ -42,6 +42,18 @@ func TestCleanAddress_ParsesUserInput(t *testing.T) {
 	}
 }
 
+func TestBuildMessage_ReplacesBackslashOnlyInEncodedSenderName(t *testing.T) {
+	for name, want := range map[string]string{`Hens\Yard`: `Hens\Yard`, `Hühner\Hof`: "Hühner/Hof"} {
+		msg, err := buildMessage(Server{FromAddress: "box@example.org"}, Message{To: "hen@example.org", SenderName: name, ID: "1"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if from, err := mail.ParseAddress(msg.GetFromString()[0]); err != nil || from.Name != want {
+			t.Errorf("%q: got %v, %v; want the name %q", name, from, err, want)
+		}
+	}
+}
+
 // FuzzNamesStayText checks that no circle or house name can inject a header, and that the subject
 // decodes to the sanitized name.
 func FuzzNamesStayText(f *testing.F) {
