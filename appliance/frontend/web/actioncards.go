@@ -84,8 +84,9 @@ func (q *request) joinRequestCards() (list []page.ActionCard) {
 	buttonText := q.Translate("home.waiting.link")
 	for _, p := range q.cfg.BoxInviter.PendingJoins() {
 		a := p.Application
+		accounts, _ := q.cfg.CircleRecords.Accounts() // without them, the card shows the name in the request
 		list = append(list, page.ActionCard{Key: "joins " + string(p.Box), ButtonPath: "/invite/box", ButtonLabel: buttonText,
-			Heading: q.Translate("home.waiting"), Text: q.Translate("home.waiting.text", "box", a.BoxName, "house", a.HouseName, "keeper", a.KeeperName)})
+			Heading: q.Translate("home.waiting"), Text: q.Translate("home.waiting.text", "box", a.BoxName, "house", a.HouseName, "keeper", q.applicantKeeperName(p, accounts))})
 	}
 	for _, b := range q.features.RecoveryPages.RejoinManager.PendingRequests() {
 		if b.IsReleaseTooOld {

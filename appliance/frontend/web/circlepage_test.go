@@ -74,17 +74,18 @@ func TestJoinRequest_ShowsKeeperName(t *testing.T) {
 		known bool
 		want  string
 	}{
-		{pair.JoinApplication{KeeperName: "ben", KeeperID: ben.ID}, true, "belongs to Ben Carter."},
-		{pair.JoinApplication{KeeperName: "ben", KeeperID: ben.ID}, false, "belongs to ben."},
-		{pair.JoinApplication{KeeperName: "dora", NewAccountRecord: record("Dora Quinn")}, false, "belongs to Dora Quinn."},
-		{pair.JoinApplication{KeeperName: "dora", NewAccountRecord: record("")}, false, "belongs to dora."},
-		{pair.JoinApplication{KeeperName: "dora", NewAccountRecord: record("Dora\x00\x1b[2J")}, false, "belongs to dora."},
-		{pair.JoinApplication{KeeperName: "dora", NewAccountRecord: record(strings.Repeat("Dora ", 2000))}, false, "belongs to dora."},
-		{pair.JoinApplication{KeeperName: "dora", NewAccountRecord: []byte("nonsense")}, false, "belongs to dora."},
+		{pair.JoinApplication{KeeperName: "ben", KeeperID: ben.ID}, true, "Ben Carter"},
+		{pair.JoinApplication{KeeperName: "ben", KeeperID: ben.ID}, false, "ben"},
+		{pair.JoinApplication{KeeperName: "dora", NewAccountRecord: record("Dora Quinn")}, false, "Dora Quinn"},
+		{pair.JoinApplication{KeeperName: "dora", NewAccountRecord: record("")}, false, "dora"},
+		{pair.JoinApplication{KeeperName: "dora", NewAccountRecord: record("Dora\x00\x1b[2J")}, false, "dora"},
+		{pair.JoinApplication{KeeperName: "dora", NewAccountRecord: record(strings.Repeat("Dora ", 2000))}, false, "dora"},
+		{pair.JoinApplication{KeeperName: "dora", NewAccountRecord: []byte("nonsense")}, false, "dora"},
 	} {
 		c.app.BoxName, c.app.HouseName = "Quentin", "Quay Cottage"
 		w.inviter.pending = []pair.PendingJoin{{Box: testBoxKey(9).BoxID(), VerificationWords: sampleVerificationWords(), WaitingSince: time.Now(), HasExistingAccount: c.known, Application: c.app}}
-		b.Get("/invite/box").WantHTML("This box is at Quay Cottage and " + c.want)
+		b.Get("/invite/box").WantHTML("This box is at Quay Cottage and belongs to " + c.want + ".")
+		b.Get("/").WantHTML(c.want + " is the keeper of ")
 	}
 }
 

@@ -50,13 +50,8 @@ func (q *request) listJoinRequests(tooOld []status.Fault) (list []joinRequest, e
 
 // describeJoinRequest returns the template data for one box that is waiting for approval.
 func (q *request) describeJoinRequest(p pair.PendingJoin, accounts []circlestate.Account) joinRequest {
-	j := joinRequest{PendingJoin: p, KeeperDisplayName: applicantKeeperName(p, accounts)}
+	j := joinRequest{PendingJoin: p, KeeperDisplayName: q.applicantKeeperName(p, accounts)}
 	if p.Application.IsGift {
-		for _, t := range q.cfg.BoxInviter.Tickets() {
-			if _, person := t.GiftNames(); t.ID == p.TicketID && person != "" {
-				j.KeeperDisplayName = person
-			}
-		}
 		return j
 	}
 	if !p.HasExistingAccount {
@@ -77,11 +72,18 @@ func (q *request) describeJoinRequest(p pair.PendingJoin, accounts []circlestate
 }
 
 // applicantKeeperName returns the display name of the keeper of a box that asks to join. It prefers
-// the name of the keeper's account in this circle, then the full name in the join request, and then
-// the login name. The join request is still unverified, so the full name in it is shown only if it
-// is a valid name.
-func applicantKeeperName(p pair.PendingJoin, accounts []circlestate.Account) string {
+// the recipient of a gift, then the name of the keeper's account in this circle, then the full name
+// in the join request, and then the login name. The join request is still unverified, so the full
+// name in it is shown only if it is a valid name.
+func (q *request) applicantKeeperName(p pair.PendingJoin, accounts []circlestate.Account) string {
 	a := p.Application
+	if a.IsGift {
+		for _, t := range q.cfg.BoxInviter.Tickets() {
+			if _, person := t.GiftNames(); t.ID == p.TicketID && person != "" {
+				return person
+			}
+		}
+	}
 	if name := account.DisplayNames(accounts)[a.KeeperID]; p.HasExistingAccount && name != "" {
 		return name
 	}
