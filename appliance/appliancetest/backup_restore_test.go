@@ -361,9 +361,16 @@ func TestRestore_ResumesWithoutDownloadingAgain(t *testing.T) {
 		have := len(stagedChunks(r))
 		must(t, r.prepare(r.backup.Newest(), asKeeper("anna")))
 		reads.Store(0)
-		_, err := r.download(faultySource{r.backup.Source, func(format.Name) error { reads.Add(1); return nil }})
-		if must(t, err); have < 8 || len(stagedChunks(r)) != 20 || int(reads.Load()) > 20-have+4 { // the index and the state have two objects each
-			t.Errorf("with %d of %d chunks, the second attempt read %d objects", have, len(stagedChunks(r)), reads.Load())
+		_, err := r.download(faultySource{r.backup.Source, func(name format.Name) error {
+			// The small objects hold the index and the state. Their number depends on the random backup key.
+			object, err := r.backup.Source.Get(t.Context(), name)
+			if len(object) >= 1<<20 {
+				reads.Add(1)
+			}
+			return err
+		}})
+		if must(t, err); have < 8 || len(stagedChunks(r)) != 20 || int(reads.Load()) != 20-have {
+			t.Errorf("with %d of %d chunks, the second attempt read %d chunks", have, len(stagedChunks(r)), reads.Load())
 		}
 	})
 }
