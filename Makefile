@@ -91,7 +91,7 @@ JOBS = $$(($$(getconf _NPROCESSORS_ONLN) + 2))
 test lint macos: export GOGC := 400
 
 # Go's default limit of ten minutes for a package is too short on a slow or very busy machine.
-test: ## Run the unit tests and a simulated circle for each feature (7 minutes on two cores)
+test: ## Run the unit tests and a simulated circle for each feature (3 minutes on two cores)
 	$(GO) test -vet=off -timeout 30m -p $(JOBS) $(if $(filter darwin,$(shell $(GO) env GOOS)),$(MACOS_PKGS),./...)
 
 ##@ The steps that .ci/run adds: most need root and "make setup"
