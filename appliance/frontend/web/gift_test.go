@@ -100,6 +100,15 @@ func TestGift_WarnsIfBoxIsHardToFind(t *testing.T) {
 	}
 }
 
+func TestGift_WaitingBoxShowsRecipientName(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	b.PostForm("/invite/gift", "invitee", "Dora Quinn", "house", "Quay").WantHTML("Box for Quay")
+	w.inviter.pending = []pair.PendingJoin{{Box: testBoxKey(9).BoxID(), TicketID: w.inviter.Tickets()[0].ID, VerificationWords: sampleVerificationWords(), WaitingSince: time.Now(),
+		Application: pair.JoinApplication{IsGift: true, BoxName: "Quentin", HouseName: "Quay", KeeperName: "dora.quinn"}}}
+	b.Get("/").WantHTML("Dora Quinn is the keeper of ")
+	b.Get("/invite/box").WantHTML("@waiting.gift|house=Quay|keeper=Dora Quinn")
+}
+
 func TestGift_ExtendsOnlyUnusedTicket(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	ticket, err := w.inviter.IssueTicket(pair.TicketOptions{TTL: time.Nanosecond, GiftRecipient: "Quay"}) // as an older release stored it
