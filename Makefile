@@ -136,7 +136,7 @@ setup: ## Install the Debian packages and tools that these steps need
 lint: ## Check formatting, vet, staticcheck and go.mod
 	@test -z "$$(gofmt -l .)" || { gofmt -d . | head -40; echo "gofmt: see above"; exit 1; }
 	$(GO) vet -tags $(ALL_TAGS) ./...
-	$(GO) vet -tags nohevc ./appliance/feature/thumbnail/... ./appliance/media/...
+	$(GO) vet -tags nohevc ./appliance/files/thumbnail/... ./appliance/media/...
 	$(GO) tool staticcheck -tags $(ALL_TAGS) ./...
 	$(GO) mod tidy -diff
 
@@ -151,7 +151,7 @@ RACE_CIRCLES := TestCircle_FormsBehindNATs TestFire_CircleSurvivesAndReplacesLos
   TestMerge_ResolvesNameConflictsAndKeepsData TestSplit_BoxThatMissedItFollows TestStolen_BoxIsLockedOutAndSecretsRotate \
   TestEncryption_FriendUnlocksBoxAtHomeOnly TestThumbnails_CreatedOnceAndSurviveBoxLoss TestUpload_SurvivesUplinkOutage \
   TestRestore_EarlierDateKeepsNewestCodeAndWarnsSyncClients TestHosted_OutlivesTheInstallersHouseAndAccount
-RACE_CIRCLE_PKGS := $(CIRCLES) ./appliance/frontend/servicehost
+RACE_CIRCLE_PKGS := $(CIRCLES) ./appliance/feature/services/servicehost
 
 # The slowest package starts first, so that it does not run alone at the end.
 race: ## Run the default tests of concurrent packages under the race detector
@@ -230,7 +230,7 @@ night-stories: ## Run the random stories on the stock Go runtime, also under the
 	$(SIMULATE) $(GO_TEST) -run '^TestRandom' ./raftnode -seeds 20
 	$(RACE) -run '^TestRandom' ./raftnode -seeds 2
 	$(RACE) -tags night -run Random ./raftnode/network/chunksync
-	$(GO_TEST) -tags long -run '^TestRandomBackups$$' ./appliance/system/backup -backup-seed $$(date +%y%m%d)000 -backup-seeds 200
+	$(GO_TEST) -tags long -run '^TestRandomBackups$$' ./appliance/feature/backups/backup -backup-seed $$(date +%y%m%d)000 -backup-seeds 200
 
 night-mutants: ## Check that the tests catch every mutant; replay 200 power cuts
 	$(SIMULATE) $(NIGHT) -parallel 2 ./raftnode
@@ -275,7 +275,7 @@ night-vm: ## Install the Debian package; boot and set up the images in virtual m
 
 night-disks: ## Fill, move and unplug the disks of virtual machines, and cut their power
 	$(NIGHT) -parallel 2 -run '^Test($(DISK_TESTS))_' ./images/vmtest
-	CGO_ENABLED=0 $(NIGHT) -run '^TestKernel_' ./appliance/system/backup/usb
+	CGO_ENABLED=0 $(NIGHT) -run '^TestKernel_' ./appliance/feature/backups/usb
 
 night-rollback: ## Update the images in virtual machines, and roll back bad updates
 	$(NIGHT) -parallel 2 -run '^Test($(UPDATE_TESTS))_' ./images/vmtest

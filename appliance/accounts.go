@@ -5,7 +5,7 @@ import (
 	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/frontend/dav"
 	"redhen/appliance/frontend/web/passkey"
-	"redhen/appliance/frontend/web/user/connectui"
+	"redhen/appliance/feature/devices/connectui"
 )
 
 // accountsFeature manages the accounts of the circle and connects their apps.

@@ -7,8 +7,8 @@ import (
 
 	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/i18n"
-	"redhen/appliance/system/backup"
-	"redhen/appliance/system/backup/rebuild"
+	"redhen/appliance/feature/backups/backup"
+	"redhen/appliance/feature/backups/rebuild"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 	"redhen/raftnode/storage/kv"

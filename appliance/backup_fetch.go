@@ -4,9 +4,9 @@ import (
 	"path/filepath"
 
 	"redhen/appliance/frontend/api/ops"
-	"redhen/appliance/frontend/export"
-	"redhen/appliance/frontend/web/user/fetchui"
-	"redhen/appliance/system/backup/rebuild"
+	"redhen/appliance/feature/files/export"
+	"redhen/appliance/feature/backups/fetchui"
+	"redhen/appliance/feature/backups/rebuild"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 )

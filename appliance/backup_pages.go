@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"redhen/appliance/frontend/api/ops"
-	"redhen/appliance/frontend/web/admin/backupui"
+	"redhen/appliance/feature/backups/backupui"
 )
 
 // backupPagesFeature lets keepers choose USB disks and backup partners, and serves the Backups page.

@@ -11,9 +11,9 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/health/facts"
 	"redhen/appliance/i18n/usererror"
-	"redhen/appliance/system/backup"
-	"redhen/appliance/system/backup/format"
-	"redhen/appliance/system/backup/partner"
+	"redhen/appliance/feature/backups/backup"
+	"redhen/appliance/feature/backups/format"
+	"redhen/appliance/feature/backups/partner"
 	"redhen/provision/statedir"
 	"redhen/raftnode/fsm/circlestate"
 )

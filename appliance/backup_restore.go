@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"redhen/appliance/account"
-	"redhen/appliance/frontend/web/admin/restoreui"
+	"redhen/appliance/feature/backups/restoreui"
 	"redhen/appliance/i18n"
-	"redhen/appliance/system/backup"
-	"redhen/appliance/system/backup/format"
-	"redhen/appliance/system/backup/partner"
-	"redhen/appliance/system/backup/rebuild"
+	"redhen/appliance/feature/backups/backup"
+	"redhen/appliance/feature/backups/format"
+	"redhen/appliance/feature/backups/partner"
+	"redhen/appliance/feature/backups/rebuild"
 	"redhen/provision/pair"
 	"redhen/provision/pair/ticket"
 )

@@ -1,8 +1,8 @@
 package appliance
 
 import (
-	"redhen/appliance/system/backup"
-	"redhen/appliance/system/backup/usb"
+	"redhen/appliance/feature/backups/backup"
+	"redhen/appliance/feature/backups/usb"
 	"redhen/provision/ident"
 )
 

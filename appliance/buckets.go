@@ -6,8 +6,8 @@ import (
 
 	"redhen/appliance/docs"
 	"redhen/appliance/frontend/api/ops"
-	"redhen/appliance/frontend/s3"
-	"redhen/appliance/frontend/web/user/bucketsui"
+	"redhen/appliance/feature/buckets/s3"
+	"redhen/appliance/feature/buckets/bucketsui"
 	"redhen/appliance/public/ingress"
 )
 

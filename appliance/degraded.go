@@ -13,7 +13,7 @@ import (
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/gateway"
 	"redhen/appliance/frontend/hostguard"
-	"redhen/appliance/frontend/s3"
+	"redhen/appliance/feature/buckets/s3"
 	"redhen/appliance/frontend/web"
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/i18n"

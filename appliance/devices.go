@@ -4,7 +4,7 @@ import (
 	"context"
 	"path/filepath"
 
-	"redhen/appliance/feature/device"
+	"redhen/appliance/feature/devices/device"
 	"redhen/appliance/files/trash"
 	"redhen/appliance/frontend/page"
 	"redhen/provision/ident"

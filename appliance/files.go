@@ -7,10 +7,10 @@ import (
 
 	"redhen/appliance/files/upload"
 	"redhen/appliance/frontend/api/ops"
-	"redhen/appliance/frontend/export"
+	"redhen/appliance/feature/files/export"
 	"redhen/appliance/frontend/web/admin/evictionui"
 	"redhen/appliance/frontend/web/admin/quotaui"
-	"redhen/appliance/frontend/web/user/filesui"
+	"redhen/appliance/feature/files/filesui"
 	"redhen/provision/statedir"
 	"redhen/raftnode/storage/chunk"
 )

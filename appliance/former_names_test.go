@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/appliance/feature/site"
+	"redhen/appliance/feature/sitehost/site"
 	"redhen/appliance/public/domain"
 	"redhen/provision/testtier/testkit"
 )

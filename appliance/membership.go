@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"redhen/appliance/circle/circlemerge"
-	"redhen/appliance/circle/circlesplit"
-	"redhen/appliance/circle/handover"
+	"redhen/appliance/feature/merges/circlemerge"
+	"redhen/appliance/feature/splits/circlesplit"
+	"redhen/appliance/feature/handovers/handover"
 	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/frontend/web"
 	"redhen/appliance/frontend/web/admin/giftui"

@@ -67,7 +67,7 @@ func collectDocText(t *testing.T) (paths []string, texts map[string]string) {
 		if d.IsDir() && (name == "out" || name[0] == '.' && name != "." && name != ".ci" && name != ".github") {
 			return fs.SkipDir
 		}
-		if paths = append(paths, name); path.Ext(name) != ".md" || strings.HasPrefix(name, "appliance/feature/site/templates/") { // site templates are web pages and have their own test
+		if paths = append(paths, name); path.Ext(name) != ".md" || strings.HasPrefix(name, "appliance/feature/websites/templates/") { // site templates are web pages and have their own test
 			return nil
 		}
 		b, err := os.ReadFile(path.Join(moduleRoot, name))

@@ -5,11 +5,11 @@ import (
 
 	"redhen/appliance/account/cookie"
 	"redhen/appliance/frontend/api/ops"
-	"redhen/appliance/frontend/sitehost/access"
-	"redhen/appliance/frontend/sitehost/render"
-	"redhen/appliance/frontend/sitehost/webxdc"
-	"redhen/appliance/frontend/web/user/siteloginui"
-	"redhen/appliance/frontend/web/user/sitesui"
+	"redhen/appliance/feature/sitehost/access"
+	"redhen/appliance/feature/websites/render"
+	"redhen/appliance/feature/websites/webxdc"
+	"redhen/appliance/feature/sitehost/siteloginui"
+	"redhen/appliance/feature/websites/sitesui"
 )
 
 // sitesFeature hosts the websites of the circle. A box without its key offers no site editing.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"redhen/appliance/frontend/web"
-	"redhen/appliance/frontend/web/user/siteloginui"
+	"redhen/appliance/feature/sitehost/siteloginui"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/lan"
 	"redhen/provision/p2p/localname"

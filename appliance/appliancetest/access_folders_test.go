@@ -14,9 +14,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/nextcloud/mounts"
+	"redhen/appliance/feature/apps/nextcloud/mounts"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/media/photometa"
 	"redhen/appliance/media/phototest"

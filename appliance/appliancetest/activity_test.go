@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/album"
-	"redhen/appliance/feature/sharelink"
+	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/sharing/sharelink"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/mail"

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/organizer"
+	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/files/space"
 	"redhen/appliance/health/facts"
 	"redhen/appliance/media/photometa"

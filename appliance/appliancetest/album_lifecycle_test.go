@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/photometa"
 	"redhen/provision/testtier/testkit"

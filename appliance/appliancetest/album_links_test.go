@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/media/phototest"

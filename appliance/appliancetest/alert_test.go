@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/service"
+	"redhen/appliance/feature/services/service"
 	"redhen/appliance/health/mail"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"

@@ -9,7 +9,7 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
-	"redhen/appliance/system/backup/format"
+	"redhen/appliance/feature/backups/format"
 	"redhen/provision/testtier/testkit"
 )
 

@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
-	"redhen/appliance/frontend/export"
+	"redhen/appliance/feature/files/export"
 	"redhen/appliance/i18n"
-	"redhen/appliance/system/backup/store"
+	"redhen/appliance/feature/backups/store"
 	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/datakind"
 )

@@ -14,7 +14,7 @@ import (
 	"redhen/appliance"
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/frontend/page/pagetest"
-	"redhen/appliance/system/backup/usb/usbtest"
+	"redhen/appliance/feature/backups/usb/usbtest"
 	"redhen/board/removable"
 	"redhen/provision/bootconfig"
 	"redhen/provision/testtier"

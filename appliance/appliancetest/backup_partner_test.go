@@ -18,8 +18,8 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/health/status"
-	"redhen/appliance/system/backup/format"
-	"redhen/appliance/system/backup/partner"
+	"redhen/appliance/feature/backups/format"
+	"redhen/appliance/feature/backups/partner"
 	"redhen/provision/bootconfig"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"

@@ -13,7 +13,7 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/status"
-	"redhen/appliance/system/backup/rebuild"
+	"redhen/appliance/feature/backups/rebuild"
 	"redhen/provision/bootconfig"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/statedir"

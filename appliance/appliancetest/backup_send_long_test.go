@@ -14,7 +14,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
-	"redhen/appliance/system/backup/format"
+	"redhen/appliance/feature/backups/format"
 	"redhen/provision/ident"
 	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/circlestate"

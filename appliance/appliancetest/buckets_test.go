@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/bucket"
+	"redhen/appliance/feature/buckets/bucket"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/ident"
 	"redhen/raftnode"

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/albums/album"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/testtier"
 )

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/album"
-	"redhen/appliance/feature/device"
+	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/devices/device"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/media/phototest"
 	"redhen/provision/p2p/p2ptest"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/circle/drill"
+	"redhen/appliance/feature/maintenance/drill"
 	"redhen/provision/ident"
 	"redhen/provision/testtier"
 	"redhen/raftnode/fsm/circlestate"

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/device"
+	"redhen/appliance/feature/devices/device"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2ptest"

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/files/space"
 	"redhen/provision/testtier"
 	"redhen/raftnode/fsm/circlestate"

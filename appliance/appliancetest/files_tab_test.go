@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/media/phototest"

@@ -11,7 +11,7 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/circle"
-	"redhen/appliance/circle/circlemerge"
+	"redhen/appliance/feature/merges/circlemerge"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
 	"redhen/provision/testtier"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/circle/circlemerge"
+	"redhen/appliance/feature/merges/circlemerge"
 	"redhen/provision/p2p/p2ptest"
 )
 

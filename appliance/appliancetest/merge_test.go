@@ -15,7 +15,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/circle"
-	"redhen/appliance/circle/circlemerge"
+	"redhen/appliance/feature/merges/circlemerge"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/i18n"

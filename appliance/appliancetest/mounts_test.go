@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/albums/album"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )

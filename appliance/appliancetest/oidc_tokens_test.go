@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/service"
-	"redhen/appliance/feature/service/email"
-	"redhen/appliance/frontend/oidc"
+	"redhen/appliance/feature/services/service"
+	"redhen/appliance/feature/services/email"
+	"redhen/appliance/feature/services/oidc"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/mail"
 	"redhen/provision/testtier"

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/feature/spaceprovider"
+	"redhen/appliance/circle/spaceprovider"
 	"redhen/appliance/files/rewind"
 	"redhen/appliance/files/space"
 	"redhen/provision/testtier/testkit"

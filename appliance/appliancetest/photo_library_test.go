@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/importer"
+	"redhen/appliance/feature/imports/importer"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/media/photometa"

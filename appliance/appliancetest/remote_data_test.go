@@ -15,7 +15,7 @@ import (
 	"testing/synctest"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/files/budget"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"

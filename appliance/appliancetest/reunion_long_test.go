@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/circle/circlemerge"
-	"redhen/appliance/feature/bucket"
-	"redhen/appliance/feature/service/lease"
+	"redhen/appliance/feature/merges/circlemerge"
+	"redhen/appliance/feature/buckets/bucket"
+	"redhen/appliance/feature/services/lease"
 	"redhen/appliance/files/space"
 	"redhen/appliance/i18n"
 	"redhen/appliance/media/photometa"

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/album"
-	"redhen/appliance/feature/organizer"
-	"redhen/appliance/feature/sharelink"
+	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/calendars/organizer"
+	"redhen/appliance/feature/sharing/sharelink"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/media/photometa"

@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/files/space"
 	"redhen/appliance/health/mail"
 	"redhen/raftnode/fsm/catalog"

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/service"
+	"redhen/appliance/feature/services/service"
 )
 
 func TestServicesPage_ManagesSettingsAndCredentials(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/album"
-	"redhen/appliance/feature/sharelink"
+	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/sharing/sharelink"
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
 	"redhen/provision/testtier/testkit"

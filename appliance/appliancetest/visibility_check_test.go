@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/frontend/nextcloud/mounts"
+	"redhen/appliance/feature/apps/nextcloud/mounts"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/ident"
 )

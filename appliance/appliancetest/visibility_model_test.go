@@ -6,7 +6,7 @@ import (
 	"path"
 	"slices"
 
-	"redhen/appliance/feature/sharelink"
+	"redhen/appliance/feature/sharing/sharelink"
 	"redhen/raftnode/fsm/catalog"
 )
 

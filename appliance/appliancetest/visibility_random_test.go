@@ -13,7 +13,7 @@ import (
 
 	"redhen/appliance"
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/sharelink"
+	"redhen/appliance/feature/sharing/sharelink"
 	"redhen/appliance/files/space"
 	"redhen/appliance/health/mail"
 	"redhen/provision/testtier/testkit"

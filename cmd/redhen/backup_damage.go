@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"redhen/appliance/frontend/api"
-	"redhen/appliance/system/backup/rebuild"
+	"redhen/appliance/feature/backups/rebuild"
 	"redhen/provision/text/collation"
 )
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/system/backup/format"
-	"redhen/appliance/system/backup/rebuild"
+	"redhen/appliance/feature/backups/format"
+	"redhen/appliance/feature/backups/rebuild"
 )
 
 func TestLosses_DoNotCountAListAsAFile(t *testing.T) {

@@ -15,13 +15,13 @@ import (
 
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/api/ops"
-	"redhen/appliance/frontend/export"
+	"redhen/appliance/feature/files/export"
 	"redhen/appliance/i18n"
 	"redhen/appliance/i18n/usererror"
 	"redhen/appliance/i18n/userinput"
-	"redhen/appliance/system/backup/format"
-	"redhen/appliance/system/backup/partner"
-	"redhen/appliance/system/backup/rebuild"
+	"redhen/appliance/feature/backups/format"
+	"redhen/appliance/feature/backups/partner"
+	"redhen/appliance/feature/backups/rebuild"
 	"redhen/provision/p2p"
 	"redhen/provision/pair/ticket"
 )

@@ -18,7 +18,7 @@ import (
 
 // Each fixture is a backup that a release wrote. The text file beside it explains its own format.
 func TestBackupFixtures_ExtractAndRestore(t *testing.T) {
-	snapshotDirs, err := filepath.Glob("../../appliance/system/backup/format/spectest/testdata/*/snapshots")
+	snapshotDirs, err := filepath.Glob("../../appliance/feature/backups/format/spectest/testdata/*/snapshots")
 	if err != nil || len(snapshotDirs) == 0 {
 		t.Fatalf("no fixtures found: %v", err)
 	}

@@ -15,7 +15,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
-	"redhen/appliance/system/backup/rebuild"
+	"redhen/appliance/feature/backups/rebuild"
 	"redhen/provision/ident/keyfile"
 	"redhen/provision/sleep"
 	"redhen/provision/statedir"

@@ -9,7 +9,7 @@ import (
 
 	"redhen/appliance"
 	"redhen/appliance/i18n"
-	"redhen/appliance/system/backup/rebuild"
+	"redhen/appliance/feature/backups/rebuild"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/roster"

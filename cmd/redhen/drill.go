@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/account"
-	"redhen/appliance/circle/drill"
+	"redhen/appliance/feature/maintenance/drill"
 	"redhen/appliance/frontend/api"
 )
 

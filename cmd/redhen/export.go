@@ -16,7 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/feature/site/draft"
+	"redhen/appliance/feature/websites/draft"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/download/zipstream"

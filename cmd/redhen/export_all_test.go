@@ -15,10 +15,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"redhen/appliance/feature/album"
-	"redhen/appliance/feature/importer"
-	"redhen/appliance/feature/importer/importertest"
-	"redhen/appliance/feature/organizer"
+	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/imports/importer"
+	"redhen/appliance/feature/imports/importer/importertest"
+	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/media/photometa"

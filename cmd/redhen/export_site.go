@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"redhen/appliance/feature/site"
-	"redhen/appliance/feature/site/draft"
+	"redhen/appliance/feature/sitehost/site"
+	"redhen/appliance/feature/websites/draft"
 	"redhen/appliance/frontend/api"
 )
 

@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"os"
 
-	"redhen/appliance/circle/giftcard"
+	"redhen/appliance/feature/gifts/giftcard"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
 	"redhen/provision/bootconfig"

@@ -14,8 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/feature/importer"
-	"redhen/appliance/feature/importer/sourcefs"
+	"redhen/appliance/feature/imports/importer"
+	"redhen/appliance/feature/imports/importer/sourcefs"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"

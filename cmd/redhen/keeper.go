@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/account"
-	"redhen/appliance/circle/handover"
+	"redhen/appliance/feature/handovers/handover"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
 )

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/feature/thumbnail"
+	"redhen/appliance/files/thumbnail"
 )
 
 func main() {

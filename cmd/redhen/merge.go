@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/account"
-	"redhen/appliance/circle/circlemerge"
+	"redhen/appliance/feature/merges/circlemerge"
 	"redhen/appliance/frontend/api"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"redhen/appliance"
 	"redhen/appliance/account"
-	"redhen/appliance/feature/importer/importertest"
+	"redhen/appliance/feature/imports/importer/importertest"
 	"redhen/images/layout"
 	"redhen/provision/testtier"
 	"redhen/provision/testtier/testkit"

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/feature/service"
+	"redhen/appliance/feature/services/service"
 	"redhen/appliance/frontend/api"
 )
 

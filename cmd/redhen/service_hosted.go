@@ -14,8 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/feature/service"
-	"redhen/appliance/feature/service/settingtext"
+	"redhen/appliance/feature/services/service"
+	"redhen/appliance/feature/services/settingtext"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n/userinput"
 	"redhen/provision/text/charset"

@@ -14,8 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/feature/service"
-	"redhen/appliance/feature/service/tunnel"
+	"redhen/appliance/feature/services/service"
+	"redhen/appliance/feature/services/tunnel"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/cmd/redhen/runner"

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"redhen/appliance/feature/site/draft"
+	"redhen/appliance/feature/websites/draft"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
 	"redhen/provision/text/collation"

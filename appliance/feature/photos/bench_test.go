@@ -11,7 +11,7 @@ import (
 
 	"redhen/appliance/feature/photos"
 	"redhen/appliance/feature/photos/thumbstore"
-	"redhen/appliance/feature/thumbnail"
+	"redhen/appliance/files/thumbnail"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
 	"redhen/appliance/media/phototest"

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"redhen/appliance/feature/photos/thumbsync"
-	"redhen/appliance/feature/thumbnail"
+	"redhen/appliance/files/thumbnail"
 	"redhen/appliance/files/space"
 )
 

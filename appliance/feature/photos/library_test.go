@@ -14,7 +14,7 @@ import (
 	"redhen/appliance/feature/photos"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
-	"redhen/appliance/frontend/nextcloud/search"
+	"redhen/appliance/feature/apps/nextcloud/search"
 	"redhen/appliance/media/phototest"
 	"redhen/provision/testtier/testkit"
 )

@@ -15,7 +15,7 @@ import (
 	"redhen/appliance/feature/photos/thumbstore"
 	"redhen/appliance/feature/photos/thumbsync"
 	"redhen/appliance/feature/photos/timeline"
-	"redhen/appliance/feature/thumbnail"
+	"redhen/appliance/files/thumbnail"
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/filetype"
 )

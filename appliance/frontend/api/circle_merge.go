@@ -1,7 +1,7 @@
 package api
 
 import (
-	"redhen/appliance/circle/circlemerge"
+	"redhen/appliance/feature/merges/circlemerge"
 	"redhen/provision/ident"
 )
 

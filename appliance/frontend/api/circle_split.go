@@ -1,7 +1,7 @@
 package api
 
 import (
-	"redhen/appliance/circle/circlesplit"
+	"redhen/appliance/feature/splits/circlesplit"
 	"redhen/provision/ident"
 )
 

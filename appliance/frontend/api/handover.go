@@ -1,6 +1,6 @@
 package api
 
-import "redhen/appliance/circle/handover"
+import "redhen/appliance/feature/handovers/handover"
 
 var (
 	// ListKeepers returns who keeps which box, and which transfers of a box are pending.

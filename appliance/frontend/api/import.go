@@ -9,7 +9,7 @@ import (
 	"io"
 	"strings"
 
-	"redhen/appliance/feature/importer"
+	"redhen/appliance/feature/imports/importer"
 	"redhen/appliance/files/space"
 	"redhen/raftnode/storage/manifest"
 )

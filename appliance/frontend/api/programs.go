@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"io"
 
-	"redhen/appliance/feature/service"
+	"redhen/appliance/feature/services/service"
 )
 
 var (

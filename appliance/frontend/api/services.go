@@ -1,6 +1,6 @@
 package api
 
-import "redhen/appliance/feature/service"
+import "redhen/appliance/feature/services/service"
 
 var (
 	// ListServices lists the services that a user manages, or all services for a keeper or if no

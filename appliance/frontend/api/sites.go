@@ -9,8 +9,8 @@ import (
 	"net/http"
 	"net/url"
 
-	"redhen/appliance/feature/site/draft"
-	"redhen/appliance/frontend/sitehost/staticexport"
+	"redhen/appliance/feature/websites/draft"
+	"redhen/appliance/feature/websites/staticexport"
 )
 
 var (

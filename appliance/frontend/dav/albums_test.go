@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
 	"redhen/appliance/frontend/page/pagetest"

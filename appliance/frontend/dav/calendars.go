@@ -1,7 +1,7 @@
 package dav
 
 import (
-	"redhen/appliance/feature/organizer"
+	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/files/space"
 	"redhen/raftnode/storage/manifest"
 )

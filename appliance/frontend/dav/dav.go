@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"redhen/appliance/account/langpref"
-	"redhen/appliance/feature/organizer"
+	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/files/space"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"

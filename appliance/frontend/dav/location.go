@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"slices"
 
-	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
 )

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/feature/album"
-	"redhen/appliance/feature/site"
+	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/sitehost/site"
 )
 
 // SiteLister finds the websites of the circle. [site.Sites] implements it.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/feature/device"
+	"redhen/appliance/feature/devices/device"
 	"redhen/appliance/files/space"
 )
 

@@ -18,9 +18,9 @@ import (
 
 	"redhen/appliance/account/vault"
 	"redhen/appliance/circle"
-	"redhen/appliance/feature/site"
-	"redhen/appliance/feature/site/hostnames"
-	"redhen/appliance/frontend/sitehost/shaper"
+	"redhen/appliance/feature/sitehost/site"
+	"redhen/appliance/feature/sitehost/hostnames"
+	"redhen/appliance/public/shaper"
 	"redhen/appliance/public/certs"
 	"redhen/appliance/public/certwatch"
 	"redhen/appliance/public/domain"

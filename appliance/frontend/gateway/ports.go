@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"redhen/appliance/feature/site"
+	"redhen/appliance/feature/sitehost/site"
 	"redhen/appliance/public/domain"
 )
 

@@ -8,7 +8,7 @@ import (
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/admin/alertui"
-	"redhen/appliance/frontend/web/user/connectui"
+	"redhen/appliance/feature/devices/connectui"
 	"redhen/appliance/i18n"
 	"redhen/raftnode/fsm/circlestate"
 )

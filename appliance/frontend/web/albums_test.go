@@ -3,7 +3,7 @@ package web
 import (
 	"testing"
 
-	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/raftnode/fsm/circlestate"
 )

@@ -14,7 +14,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/web/admin/wifiui"
+	"redhen/appliance/frontend/web/wifiui"
 )
 
 // pendingLogin is a user who has just got an account at this box, or has just renamed the box, and

@@ -11,7 +11,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/web/admin/wifiui"
+	"redhen/appliance/frontend/web/wifiui"
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"

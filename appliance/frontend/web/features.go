@@ -6,9 +6,9 @@ import (
 
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/admin/recoveryui"
-	"redhen/appliance/frontend/web/user/connectui"
-	"redhen/appliance/frontend/web/user/filesui"
-	"redhen/appliance/frontend/web/user/photosui"
+	"redhen/appliance/feature/devices/connectui"
+	"redhen/appliance/feature/files/filesui"
+	"redhen/appliance/feature/photos/photosui"
 	"redhen/appliance/system/disklock"
 	"redhen/provision/ident"
 )

@@ -11,7 +11,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/web/admin/wifiui"
+	"redhen/appliance/frontend/web/wifiui"
 	"redhen/appliance/system/firstboot"
 	"redhen/images/disk/datadisk"
 )

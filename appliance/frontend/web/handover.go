@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	"redhen/appliance/circle/handover"
+	"redhen/appliance/feature/handovers/handover"
 	"redhen/appliance/frontend/page"
 	"redhen/provision/ident"
 )

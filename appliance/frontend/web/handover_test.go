@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"redhen/appliance/circle/handover"
+	"redhen/appliance/feature/handovers/handover"
 	"redhen/raftnode/fsm/circlestate"
 )
 

@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/web/admin/restoreui"
-	"redhen/appliance/frontend/web/user/connectui"
-	"redhen/appliance/frontend/web/user/photosui"
+	"redhen/appliance/feature/backups/restoreui"
+	"redhen/appliance/feature/devices/connectui"
+	"redhen/appliance/feature/photos/photosui"
 	"redhen/appliance/health/status"
 	"redhen/provision/p2p/localname"
 )

@@ -9,10 +9,10 @@ import (
 
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/web/recent"
-	"redhen/appliance/frontend/web/user/albumsui"
-	"redhen/appliance/frontend/web/user/filesui"
-	"redhen/appliance/frontend/web/user/photosui"
-	"redhen/appliance/frontend/web/user/sitesui"
+	"redhen/appliance/feature/sharing/albumsui"
+	"redhen/appliance/feature/files/filesui"
+	"redhen/appliance/feature/photos/photosui"
+	"redhen/appliance/feature/websites/sitesui"
 	"redhen/appliance/media/filetype"
 	"redhen/provision/text/collation"
 )

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"redhen/appliance/circle"
-	"redhen/appliance/circle/drill"
+	"redhen/appliance/feature/maintenance/drill"
 	"redhen/appliance/circle/rejoin"
 	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/frontend/page/pagetest"

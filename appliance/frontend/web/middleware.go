@@ -9,9 +9,9 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/web/user/connectui"
-	"redhen/appliance/frontend/web/user/guestui"
-	"redhen/appliance/frontend/web/user/photosui"
+	"redhen/appliance/feature/devices/connectui"
+	"redhen/appliance/feature/sharing/guestui"
+	"redhen/appliance/feature/photos/photosui"
 	"redhen/provision/slots"
 )
 

@@ -12,11 +12,11 @@ import (
 	"testing/fstest"
 	"time"
 
-	"redhen/appliance/feature/importer/importertest"
-	"redhen/appliance/feature/importer/jobs"
+	"redhen/appliance/feature/imports/importer/importertest"
+	"redhen/appliance/feature/imports/importer/jobs"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page/pagetest"
-	"redhen/appliance/frontend/web/user/importui"
+	"redhen/appliance/feature/imports/importui"
 	"redhen/board/removable"
 	"redhen/provision/testtier/testkit"
 )

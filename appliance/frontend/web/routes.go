@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/web/admin/wifiui"
+	"redhen/appliance/frontend/web/wifiui"
 	"redhen/appliance/system/power"
 )
 

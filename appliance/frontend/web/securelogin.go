@@ -7,8 +7,8 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/sitehost/access"
-	"redhen/appliance/frontend/web/user/connectui"
+	"redhen/appliance/feature/sitehost/access"
+	"redhen/appliance/feature/devices/connectui"
 	"redhen/appliance/public/domain"
 )
 

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/feature/album"
-	"redhen/appliance/feature/sharelink"
+	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/sharing/sharelink"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/raftnode/fsm/circlestate"
 )

@@ -3,7 +3,7 @@ package web
 import (
 	"testing"
 
-	"redhen/appliance/feature/site"
+	"redhen/appliance/feature/sitehost/site"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/raftnode/fsm/circlestate"
 )

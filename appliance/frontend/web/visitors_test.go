@@ -3,7 +3,7 @@ package web
 import (
 	"testing"
 
-	"redhen/appliance/frontend/sitehost/shaper"
+	"redhen/appliance/public/shaper"
 )
 
 // TestBoxSettings_ShowVisitorBandwidth checks that the keeper sees how much bandwidth visitors have

@@ -30,9 +30,9 @@ import (
 	"sync"
 
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/web/admin/wifiui"
+	"redhen/appliance/frontend/web/wifiui"
 	"redhen/appliance/frontend/web/recent"
-	"redhen/appliance/frontend/web/user/photosui"
+	"redhen/appliance/feature/photos/photosui"
 	"redhen/appliance/i18n"
 )
 

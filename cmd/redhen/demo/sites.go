@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"redhen/appliance/feature/site/templates"
+	"redhen/appliance/feature/websites/templates"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"redhen/appliance/circle/drill"
+	"redhen/appliance/feature/maintenance/drill"
 	"redhen/appliance/frontend/api"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/provision/sleep"

@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"redhen/appliance/feature/site/templates"
-	"redhen/appliance/frontend/sitehost/access"
+	"redhen/appliance/feature/websites/templates"
+	"redhen/appliance/feature/sitehost/access"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/provision/sleep"
 )

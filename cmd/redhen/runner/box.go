@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"redhen/appliance/feature/service/lease"
-	"redhen/appliance/feature/service/tunnel"
+	"redhen/appliance/feature/services/lease"
+	"redhen/appliance/feature/services/tunnel"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"redhen/appliance/feature/service/lease"
+	"redhen/appliance/feature/services/lease"
 	"redhen/provision/sleep"
 )
 

@@ -15,8 +15,8 @@ import (
 	"strconv"
 	"strings"
 
-	"redhen/appliance/feature/service/supervisor"
-	"redhen/appliance/feature/service/tunnel"
+	"redhen/appliance/feature/services/supervisor"
+	"redhen/appliance/feature/services/tunnel"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 )

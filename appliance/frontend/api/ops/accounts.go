@@ -7,7 +7,7 @@ import (
 
 	"redhen/appliance/account/audit"
 	"redhen/appliance/circle"
-	"redhen/appliance/feature/device"
+	"redhen/appliance/feature/devices/device"
 	"redhen/appliance/frontend/api"
 	"redhen/provision/ident"
 )

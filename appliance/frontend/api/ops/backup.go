@@ -11,8 +11,8 @@ import (
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/appliance/i18n/usererror"
-	"redhen/appliance/system/backup"
-	"redhen/appliance/system/backup/format"
+	"redhen/appliance/feature/backups/backup"
+	"redhen/appliance/feature/backups/format"
 	"redhen/provision/ident"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
-	"redhen/appliance/system/backup"
-	"redhen/appliance/system/backup/usb"
+	"redhen/appliance/feature/backups/backup"
+	"redhen/appliance/feature/backups/usb"
 )
 
 // BackupDisks chooses the USB disks that receive backups.

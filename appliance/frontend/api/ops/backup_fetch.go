@@ -8,7 +8,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
-	"redhen/appliance/frontend/export"
+	"redhen/appliance/feature/files/export"
 	"redhen/appliance/i18n/usererror"
 )
 

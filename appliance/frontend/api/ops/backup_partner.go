@@ -10,7 +10,7 @@ import (
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/appliance/i18n/usererror"
-	"redhen/appliance/system/backup/partner"
+	"redhen/appliance/feature/backups/partner"
 	"redhen/provision/pair/ticket"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"redhen/appliance/account/audit"
 	"redhen/appliance/circle"
-	"redhen/appliance/feature/bucket"
+	"redhen/appliance/feature/buckets/bucket"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"

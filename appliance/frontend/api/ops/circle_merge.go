@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"redhen/appliance/circle"
-	"redhen/appliance/circle/circlemerge"
+	"redhen/appliance/feature/merges/circlemerge"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
 	"redhen/provision/pair"

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"redhen/appliance/circle"
-	"redhen/appliance/circle/circlesplit"
+	"redhen/appliance/feature/splits/circlesplit"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
 )

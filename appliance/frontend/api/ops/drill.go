@@ -5,7 +5,7 @@ import (
 	"encoding/base64"
 	"time"
 
-	"redhen/appliance/circle/drill"
+	"redhen/appliance/feature/maintenance/drill"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
 	"redhen/provision/wire"

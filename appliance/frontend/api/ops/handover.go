@@ -6,7 +6,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
-	"redhen/appliance/circle/handover"
+	"redhen/appliance/feature/handovers/handover"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"

@@ -12,7 +12,7 @@ import (
 	"redhen/appliance/account/audit"
 	"redhen/appliance/account/langpref"
 	"redhen/appliance/circle"
-	"redhen/appliance/feature/importer"
+	"redhen/appliance/feature/imports/importer"
 	"redhen/appliance/files/budget"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"

@@ -6,9 +6,9 @@ import (
 
 	"redhen/appliance/account/audit"
 	"redhen/appliance/circle"
-	"redhen/appliance/feature/service"
+	"redhen/appliance/feature/services/service"
 	"redhen/appliance/frontend/api"
-	"redhen/appliance/frontend/servicehost"
+	"redhen/appliance/feature/services/servicehost"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 )

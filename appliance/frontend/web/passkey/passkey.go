@@ -20,7 +20,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/account/cookie"
 	"redhen/appliance/account/langpref"
-	"redhen/appliance/feature/sharedspace"
+	"redhen/appliance/circle/sharedspace"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"

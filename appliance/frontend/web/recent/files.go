@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/feature/organizer"
+	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/filetype"
 	"redhen/appliance/media/photometa"

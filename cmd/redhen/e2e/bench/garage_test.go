@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/appliance/frontend/s3/s3test"
+	"redhen/appliance/feature/buckets/s3/s3test"
 )
 
 // garageConfig makes Garage as durable as redhen: it keeps three copies and flushes every write.

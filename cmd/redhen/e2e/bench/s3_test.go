@@ -24,7 +24,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"redhen/appliance/frontend/api"
-	"redhen/appliance/frontend/s3/s3test"
+	"redhen/appliance/feature/buckets/s3/s3test"
 	"redhen/provision/statedir"
 	"redhen/raftnode/raftnodetest"
 )

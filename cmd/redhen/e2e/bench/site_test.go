@@ -14,7 +14,7 @@ import (
 	"testing/fstest"
 	"time"
 
-	"redhen/appliance/feature/site"
+	"redhen/appliance/feature/sitehost/site"
 )
 
 // TestSite_FirstEdit measures the first save in the editor of a site with 5,000 files: after 25 s

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/circle/giftcard"
+	"redhen/appliance/feature/gifts/giftcard"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
 	"redhen/provision/pair/qr"

@@ -12,11 +12,11 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"redhen/appliance/feature/site"
-	"redhen/appliance/feature/site/templatestest"
+	"redhen/appliance/feature/sitehost/site"
+	"redhen/appliance/feature/websites/templatestest"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
-	"redhen/appliance/frontend/sitehost/render"
+	"redhen/appliance/feature/websites/render"
 	"redhen/appliance/i18n"
 )
 

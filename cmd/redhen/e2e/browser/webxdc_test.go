@@ -16,12 +16,12 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"redhen/appliance/feature/site"
-	"redhen/appliance/feature/site/templates"
+	"redhen/appliance/feature/sitehost/site"
+	"redhen/appliance/feature/websites/templates"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
-	"redhen/appliance/frontend/sitehost/render"
-	"redhen/appliance/frontend/sitehost/webxdc"
+	"redhen/appliance/feature/websites/render"
+	"redhen/appliance/feature/websites/webxdc"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/testtier/testkit"

@@ -15,8 +15,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"redhen/appliance/feature/importer"
-	"redhen/appliance/feature/importer/importertest"
+	"redhen/appliance/feature/imports/importer"
+	"redhen/appliance/feature/imports/importer/importertest"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/cmd/redhen/boxproc"

@@ -18,7 +18,7 @@ import (
 	"testing/fstest"
 	"time"
 
-	"redhen/appliance/feature/site/draft"
+	"redhen/appliance/feature/websites/draft"
 	"redhen/provision/testtier"
 )
 

@@ -27,7 +27,7 @@ import (
 
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page/pagetest"
-	"redhen/appliance/frontend/s3/s3test"
+	"redhen/appliance/feature/buckets/s3/s3test"
 	"redhen/provision/stall"
 )
 

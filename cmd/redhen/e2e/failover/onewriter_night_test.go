@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/feature/service/lease"
+	"redhen/appliance/feature/services/lease"
 	"redhen/cmd/redhen/boxproc"
 )
 

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/appliance/feature/service"
+	"redhen/appliance/feature/services/service"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/status"

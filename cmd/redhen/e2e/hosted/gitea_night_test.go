@@ -9,7 +9,7 @@ import (
 	"runtime"
 	"testing"
 
-	"redhen/appliance/feature/service/image/imagetest"
+	"redhen/appliance/feature/services/image/imagetest"
 )
 
 // giteaEntrypoint does what the scripts of the official image do, with the same paths: it creates

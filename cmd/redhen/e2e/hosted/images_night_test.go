@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/appliance/feature/service/image/imagetest"
+	"redhen/appliance/feature/services/image/imagetest"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/testtier"
 )

@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/feature/service/image/imagetest"
+	"redhen/appliance/feature/services/image/imagetest"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/board/container/containertest"
 	"redhen/cmd/redhen/boxproc"

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/appliance/feature/service/image/imagetest"
+	"redhen/appliance/feature/services/image/imagetest"
 )
 
 // installNotes installs testdata/notes, with an image for each architecture.

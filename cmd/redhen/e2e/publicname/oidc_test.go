@@ -18,7 +18,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"redhen/appliance/frontend/api"
-	"redhen/appliance/frontend/oidc"
+	"redhen/appliance/feature/services/oidc"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/cmd/redhen/e2e/chromium"
 	"redhen/cmd/redhen/e2e/webdriver"

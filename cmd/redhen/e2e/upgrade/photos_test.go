@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/feature/importer/importertest"
+	"redhen/appliance/feature/imports/importer/importertest"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/images/layout"
 )

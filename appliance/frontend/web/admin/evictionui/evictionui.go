@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/web/user/filesui"
+	"redhen/appliance/feature/files/filesui"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
 	"redhen/raftnode"

@@ -9,7 +9,7 @@ import (
 	"errors"
 	"net/url"
 
-	"redhen/appliance/circle/handover"
+	"redhen/appliance/feature/handovers/handover"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"

@@ -3,7 +3,7 @@ package handoverui
 import (
 	"slices"
 
-	"redhen/appliance/circle/handover"
+	"redhen/appliance/feature/handovers/handover"
 	"redhen/appliance/frontend/page"
 	"redhen/provision/ident"
 )

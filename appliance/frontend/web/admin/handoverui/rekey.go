@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"redhen/appliance/circle/handover"
+	"redhen/appliance/feature/handovers/handover"
 	"redhen/appliance/frontend/page"
 )
 

@@ -1,7 +1,7 @@
 package handoverui
 
 import (
-	"redhen/appliance/circle/handover"
+	"redhen/appliance/feature/handovers/handover"
 	"redhen/appliance/frontend/page"
 )
 

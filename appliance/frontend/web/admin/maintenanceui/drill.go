@@ -3,7 +3,7 @@ package maintenanceui
 import (
 	"slices"
 
-	"redhen/appliance/circle/drill"
+	"redhen/appliance/feature/maintenance/drill"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"

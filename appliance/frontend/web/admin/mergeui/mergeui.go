@@ -7,10 +7,10 @@ import (
 	"errors"
 	"net/http"
 
-	"redhen/appliance/circle/circlemerge"
+	"redhen/appliance/feature/merges/circlemerge"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/web/admin/backupui"
+	"redhen/appliance/feature/backups/backupui"
 	"redhen/provision/ident"
 	"redhen/provision/pair"
 	"redhen/provision/pair/ticket"

@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"slices"
 
-	"redhen/appliance/circle/circlemerge"
+	"redhen/appliance/feature/merges/circlemerge"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"redhen/appliance/circle/circlesplit"
+	"redhen/appliance/feature/splits/circlesplit"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/provision/ident"

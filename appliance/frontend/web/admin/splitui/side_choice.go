@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strconv"
 
-	"redhen/appliance/circle/circlesplit"
+	"redhen/appliance/feature/splits/circlesplit"
 	"redhen/appliance/frontend/page"
 	"redhen/raftnode/fsm/circlestate"
 )

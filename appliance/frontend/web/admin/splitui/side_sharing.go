@@ -7,11 +7,11 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"redhen/appliance/circle/circlesplit"
-	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/splits/circlesplit"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/files/audience"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/web/audiencetext"
+	"redhen/appliance/feature/albums/audiencetext"
 	"redhen/provision/ident"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"slices"
 
-	"redhen/appliance/circle/circlesplit"
+	"redhen/appliance/feature/splits/circlesplit"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/i18n"

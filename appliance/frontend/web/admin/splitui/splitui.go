@@ -8,8 +8,8 @@ import (
 	"net/url"
 	"time"
 
-	"redhen/appliance/circle/circlesplit"
-	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/splits/circlesplit"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/raftnode/fsm/circlestate"

@@ -1,0 +1,292 @@
+//go:build long
+
+package album_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/circle/spaceprovider"
+	"redhen/appliance/files/rewind"
+	"redhen/appliance/files/space"
+	"redhen/appliance/media/photometa"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/catalog"
+)
+
+// followEnv is a user's own space and an album to which the user adds photos.
+type followEnv struct {
+	testEnv
+	own, album *space.FS
+}
+
+func (e testEnv) follow(login string, a album.Album) followEnv {
+	e.WaitSettled()
+	return followEnv{e, e.userFS(login, login), e.userFS(login, a.SpaceName)}
+}
+
+// add writes a file whose content is its path, and copies it into the album.
+func (e followEnv) add(path string) space.Info {
+	e.t.Helper()
+	info := e.writeFile(e.own, path, path)
+	_, err := album.CopyFiles(e.t.Context(), e.album, "/", e.own, path)
+	e.must(err)
+	return info
+}
+
+func (e followEnv) done(_ space.WriteResult, err error) { e.t.Helper(); e.must(err) }
+
+func (e followEnv) remove(path string) {
+	e.t.Helper()
+	e.done(e.own.Remove(e.t.Context(), path, space.WriteOptions{}))
+}
+
+func (e followEnv) set(fs *space.FS, path, prop string, value []byte) {
+	e.t.Helper()
+	e.done(fs.SetProps(e.t.Context(), path, map[string][]byte{prop: value}, space.WriteOptions{}))
+}
+
+// want checks a property of files in the album after three seconds.
+func (e followEnv) want(prop string, byPath map[string]string) {
+	e.t.Helper()
+	time.Sleep(3 * time.Second)
+	for path, want := range byPath {
+		if info, err := e.album.Stat(e.t.Context(), path); err != nil || string(info.Props[prop]) != want {
+			e.t.Errorf("%s: %s is %q, error %v; want %q", path, prop, info.Props[prop], err, want)
+		}
+	}
+}
+
+func (e followEnv) wantVisibility(path, want string) {
+	e.t.Helper()
+	e.want(photometa.VisibilityProp, map[string]string{path: want})
+}
+
+func TestFollower_PassesOnChanges(t *testing.T) {
+	withTestEnv(t, func(f testEnv) {
+		a := f.createAlbum("Summer")
+		e, ctx := f.follow("adder", a), f.t.Context()
+		e.add("/Trip/a.jpg")
+		e.add("/b.jpg")
+		folder, err := e.own.Stat(ctx, "/Trip")
+		e.must(err)
+
+		e.remove("/Trip")
+		e.want(photometa.VisibilityProp, map[string]string{"/a.jpg": "deleted", "/b.jpg": ""})
+		time.Sleep(time.Hour)
+		e.done(e.own.RestoreFromTrash(ctx, folder.NodeID, space.WriteOptions{}))
+		e.wantVisibility("/a.jpg", "")
+		for _, step := range [][2]string{{"hidden", "hidden"}, {"archived", ""}} {
+			e.set(e.own, "/b.jpg", photometa.VisibilityProp, []byte(step[0]))
+			e.wantVisibility("/b.jpg", step[1])
+		}
+
+		e.set(e.album, "/b.jpg", photometa.CaptionProp, []byte("written in the album"))
+		e.set(e.own, "/b.jpg", photometa.RotationProp, []byte("1 6"))
+		e.set(e.own, "/Trip/a.jpg", photometa.CaptionProp, []byte("Lake"))
+		e.want(photometa.CaptionProp, map[string]string{"/a.jpg": "Lake", "/b.jpg": "written in the album"})
+		e.want(photometa.RotationProp, map[string]string{"/b.jpg": "1 6"})
+
+		e.done(e.own.Move(ctx, "/b.jpg", "/Trip/renamed.jpg", space.MoveOptions{}))
+		e.wantVisibility("/b.jpg", "")
+		_, err = e.own.EnsureFolder(ctx, "/.Trash-1000")
+		e.must(err)
+		e.done(e.own.Move(ctx, "/Trip/renamed.jpg", "/.Trash-1000/b.jpg", space.MoveOptions{}))
+		e.wantVisibility("/b.jpg", "deleted")
+		if list, err := album.ListDeletedCopies(ctx, e.album); len(list) != 1 || err != nil {
+			f.t.Errorf("deleted copies: %v, %v", list, err)
+		}
+		e.done(album.KeepCopy(ctx, e.album, "/b.jpg"))
+		e.remove("/.Trash-1000")
+		e.wantVisibility("/b.jpg", "")
+
+		// A former member can still withdraw a photo, but no longer writes captions.
+		e.must(f.Albums().Leave(ctx, f.accountIDs["adder"], a.SpaceName))
+		e.album = f.userFS("owner", a.SpaceName)
+		e.set(e.own, "/Trip/a.jpg", photometa.CaptionProp, []byte("Sea"))
+		e.want(photometa.CaptionProp, map[string]string{"/a.jpg": "Lake"})
+		e.remove("/Trip/a.jpg")
+		time.Sleep(3 * time.Second)
+		f.wantErr("the withdrawn photo", errOf(e.album.Stat(ctx, "/a.jpg")), space.ErrNotFound)
+	})
+}
+
+func TestFollower_TellsMovesFromDeletions(t *testing.T) {
+	withTestEnv(t, func(f testEnv) {
+		e, ctx := f.follow("owner", f.createAlbum("Summer")), f.t.Context()
+		for _, path := range []string{"/twin.jpg", "/late.jpg", "/again.jpg"} {
+			e.add(path)
+		}
+		e.writeFile(e.own, "/twin 2.jpg", "/twin.jpg")
+		e.writeFile(e.own, "/moved.jpg", "moved")
+		e.done(e.album.MoveFrom(ctx, e.own, "/moved.jpg", "/moved.jpg", space.MoveOptions{}))
+		e.writeFile(e.own, "/copied.jpg", "copied")
+		e.done(e.album.CopyFrom(ctx, e.own, "/copied.jpg", "/copied.jpg", space.CopyOptions{}))
+		e.writeFile(e.own, "/synced.jpg", "synced")
+		e.writeFile(e.album, "/synced.jpg", "synced") // a client moves it by uploading and deleting
+		e.wantVisibility("/synced.jpg", "")
+		for _, path := range []string{"/twin.jpg", "/late.jpg", "/again.jpg", "/copied.jpg", "/synced.jpg"} {
+			e.remove(path)
+		}
+		e.want(photometa.VisibilityProp, map[string]string{"/twin.jpg": "", "/moved.jpg": "", "/synced.jpg": "", "/late.jpg": "deleted", "/copied.jpg": "deleted"})
+		e.writeFile(e.own, "/late 2.jpg", "/late.jpg")
+		content, err := e.own.Stage(ctx, strings.NewReader("copied"))
+		e.must(err)
+		e.done(e.own.AddUniqueWithProps(ctx, "/from the phone.jpg", content, time.Now(), space.ReuploadedProps(content.Size)))
+		e.remove("/twin 2.jpg")
+		e.want(photometa.VisibilityProp, map[string]string{"/twin.jpg": "deleted", "/late.jpg": "", "/copied.jpg": "deleted"})
+
+		time.Sleep(time.Hour)
+		e.writeFile(e.own, "/again.jpg", "/again.jpg")
+		e.wantVisibility("/again.jpg", "deleted")
+		e.add("/again.jpg")
+		e.wantVisibility("/again.jpg", "")
+		e.remove("/again.jpg")
+		e.wantVisibility("/again.jpg", "deleted")
+	})
+}
+
+func TestFollower_MatchesEarlierCopies(t *testing.T) {
+	withTestEnv(t, func(f testEnv) {
+		a, ctx := f.createAlbum("Summer"), f.t.Context()
+		folder, err := f.Albums().CreateAlbum(ctx, f.accountIDs["owner"], album.CreateOptions{Title: "Recipes", IsSharedFolder: true, Members: a.Members[1:]})
+		f.must(err)
+		e := f.follow("owner", a)
+		for _, path := range []string{"/a.jpg", "/gone.jpg", "/theirs.jpg"} {
+			e.writeFile(e.own, path, path)
+		}
+		time.Sleep(time.Second)
+		e.writeFile(e.album, "/a.jpg", "/a.jpg") // like a copy from level 3, it names no original
+		e.writeFile(e.album, "/gone.jpg", "/gone.jpg")
+		e.writeFile(f.userFS("adder", a.SpaceName), "/theirs.jpg", "/theirs.jpg")
+		e.remove("/gone.jpg")
+		f.follow("owner", folder).add("/cake.jpg")
+		f.Stop()
+		f.Start()
+		e = f.follow("owner", a)
+		time.Sleep(20 * time.Second)
+		for _, path := range []string{"/a.jpg", "/theirs.jpg", "/cake.jpg"} {
+			e.remove(path)
+		}
+		e.want(photometa.VisibilityProp, map[string]string{"/a.jpg": "deleted", "/gone.jpg": "", "/theirs.jpg": ""})
+		f.follow("owner", folder).wantVisibility("/cake.jpg", "")
+	})
+}
+
+// rewind returns a space of the user "owner" to an earlier time, with the marks that
+// the follower has set.
+func (e followEnv) rewind(spaceName string, to time.Time) {
+	e.t.Helper()
+	sp, err := spaceprovider.New(e.RaftNode(), e.ID(), nil).NewRewindService().Open(e.accountIDs["owner"], spaceName)
+	e.must(err)
+	e.must(errOf(sp.Rewind(e.t.Context(), rewind.Request{To: to, Reopen: catalog.Withdrawals{Hidden: true}}, func(int, int) {})))
+}
+
+func TestFollower_FollowsRewinds(t *testing.T) {
+	withTestEnv(t, func(f testEnv) {
+		a := f.createAlbum("Summer")
+		e := f.follow("owner", a)
+		e.add("/a.jpg")
+		time.Sleep(time.Second)
+		beforeDeletion := time.Now()
+		time.Sleep(time.Second)
+		e.remove("/a.jpg")
+		time.Sleep(6 * time.Minute)
+		e.rewind(a.SpaceName, beforeDeletion)
+		e.wantVisibility("/a.jpg", "deleted")
+		e.rewind("owner", beforeDeletion)
+		e.wantVisibility("/a.jpg", "")
+	})
+}
+
+// The rewind leaves copies that name no original, like those from level 3 that no pass has reached.
+func TestFollower_MatchesOriginalsInTheTrash(t *testing.T) {
+	withTestEnv(t, func(f testEnv) {
+		a, ctx := f.createAlbum("Summer"), f.t.Context()
+		e := f.follow("owner", a)
+		file := e.writeFile(e.own, "/a.jpg", "/a.jpg")
+		e.writeFile(e.own, "/Trip/Day 1/b.jpg", "/b.jpg")
+		e.writeFile(e.own, "/moved.jpg", "/moved.jpg")
+		folder, err := e.own.Stat(ctx, "/Trip")
+		e.must(err)
+		for _, path := range []string{"/a.jpg", "/b.jpg", "/c.jpg", "/moved.jpg"} {
+			e.writeFile(e.album, path, path)
+		}
+		e.remove("/moved.jpg")
+		time.Sleep(time.Second)
+		beforeMatch := time.Now()
+		time.Sleep(6 * time.Minute)
+		e.writeFile(e.own, "/newer than the copy.jpg", "/c.jpg")
+		for _, path := range []string{"/a.jpg", "/Trip", "/newer than the copy.jpg"} {
+			e.remove(path)
+		}
+		time.Sleep(time.Minute)
+		e.rewind(a.SpaceName, beforeMatch)
+		time.Sleep(time.Minute)
+		e.want(photometa.VisibilityProp, map[string]string{"/a.jpg": "deleted", "/b.jpg": "deleted", "/c.jpg": "", "/moved.jpg": ""})
+
+		e.done(e.own.RestoreFromTrash(ctx, file.NodeID, space.WriteOptions{}))
+		e.done(e.own.RestoreFromTrash(ctx, folder.NodeID, space.WriteOptions{}))
+		e.want(photometa.VisibilityProp, map[string]string{"/a.jpg": "", "/b.jpg": ""})
+		e.remove("/Trip/Day 1/b.jpg")
+		e.wantVisibility("/b.jpg", "deleted")
+	})
+}
+
+// A file that a takeover or a reset has lost leaves no trace in its space. The copy is then all that
+// is left of it.
+func TestFollower_LostOriginalHidesNothing(t *testing.T) {
+	withTestEnv(t, func(f testEnv) {
+		e := f.follow("owner", f.createAlbum("Summer"))
+		info := e.writeFile(e.own, "/a.jpg", "photo")
+		e.writeFile(e.album, "/lost.jpg", "lost")
+		info.VersionID.Seq += 1000
+		info.NodeID[0]++
+		e.set(e.album, "/lost.jpg", space.OriginalProp, fmt.Appendf(nil, `{"space":%d,"node":%q,"version":%q}`, e.own.Identity().Shard, info.NodeID, info.VersionID))
+		e.wantVisibility("/lost.jpg", "")
+		info.VersionID.Seq -= 1000
+		e.set(e.album, "/lost.jpg", space.OriginalProp, fmt.Appendf(nil, `{"space":%d,"node":%q,"version":%q}`, e.own.Identity().Shard, info.NodeID, info.VersionID))
+		e.wantVisibility("/lost.jpg", "deleted")
+	})
+}
+
+func TestFollower_SurvivesFireAndPartition(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := appliancetest.New(t, appliancetest.Config{})
+		oak := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
+		oak.CreateCircle("Henhouse", "owner")
+		for _, name := range []string{"elm", "ash"} {
+			w.StartBox(name, name+" street", w.Net.AddMachine()).Join(oak, name)
+		}
+		w.WaitSettled()
+		acc, err := oak.Circle().Account("owner")
+		f := testEnv{oak, t, map[string]ident.AccountID{"owner": acc.ID}}
+		f.must(err)
+		a, err := oak.Albums().CreateAlbum(t.Context(), acc.ID, album.CreateOptions{Title: "Summer"})
+		f.must(err)
+		e := f.follow("owner", a)
+		e.add("/a.jpg")
+		e.add("/b.jpg")
+		w.WaitForReplication(3, 5*time.Minute)
+
+		boxes := w.Boxes()
+		leader := slices.IndexFunc(boxes, func(b *appliancetest.Box) bool { return b.RaftNode().Space(acc.PersonalSpace).IsLeader() })
+		boxes[leader].Destroy()
+		f.Box = boxes[(leader+1)%3]
+		e = followEnv{f, f.userFS("owner", "owner"), f.userFS("owner", a.SpaceName)}
+		e.remove("/a.jpg")
+		time.Sleep(time.Minute)
+		e.want(photometa.VisibilityProp, map[string]string{"/a.jpg": "deleted", "/b.jpg": ""})
+
+		boxes[(leader+2)%3].Crash()
+		time.Sleep(time.Minute)
+		e.remove("/b.jpg")
+		e.wantVisibility("/b.jpg", "deleted")
+	})
+}

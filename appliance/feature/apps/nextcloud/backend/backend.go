@@ -1,0 +1,84 @@
+// Package backend connects the Nextcloud frontend to a running box. It authenticates users and
+// gives the frontend their files and albums. It also provides read tokens, which record the writes
+// that a sync client has seen, so that the client is never given an older listing.
+package backend
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"redhen/appliance/account"
+	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/circle/spaceprovider"
+	"redhen/appliance/feature/apps/nextcloud"
+	"redhen/provision/ident"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// Authenticator authenticates the users of the Nextcloud frontend by password.
+type Authenticator struct {
+	AccountAuthenticator *account.Authenticator
+	Node                 *raftnode.Node
+	SpaceProvider        spaceprovider.Provider
+	Reactions            *album.ReactionStore
+	// LastRestoreID identifies the last restore of a box from a backup. It returns "" if there was none.
+	LastRestoreID func(context.Context) string
+}
+
+// Authenticate returns the user to whom the name and password belong. A box that is cut off from
+// the other boxes may not have received a new app password yet. It reports an unknown app password
+// as [raftnode.ErrPartitioned] and not as wrong, because an app discards a password that the server
+// rejects as wrong.
+func (a Authenticator) Authenticate(ctx context.Context, name, password string) (nextcloud.User, error) {
+	id, err := a.AccountAuthenticator.CheckPassword(ctx, name, password)
+	if errors.Is(err, account.ErrWrongCredentials) && account.IsAppPassword(password) && a.Node.Partitioned() {
+		err = raftnode.ErrPartitioned
+	}
+	if err != nil {
+		return nextcloud.User{}, err
+	}
+	var acc circlestate.Account
+	var formerLogin string
+	if err := a.Node.ViewCircleState(func(v circlestate.View) error {
+		if acc, _ = v.Account(id); v.HadLoginName(id, account.NormalizeLoginName(name)) {
+			formerLogin = account.NormalizeLoginName(name)
+		}
+		return v.Err()
+	}); err != nil {
+		return nextcloud.User{}, err
+	}
+	files, err := a.SpaceProvider.Space(ctx, id, acc.LoginName)
+	return nextcloud.User{
+		ID: id, Login: acc.LoginName, FormerLogin: formerLogin, FullName: account.FullName(acc), SpaceID: acc.PersonalSpace, Files: files, ReadState: readTokenAdapter{a.Node.Space(acc.PersonalSpace)},
+		AlbumSource:         userAlbums{a.Node, a.SpaceProvider, a.Reactions, id},
+		DataLossFingerprint: func() string { return a.dataLossFingerprint(ctx, id) },
+	}, err
+}
+
+// dataLossFingerprint returns a string that changes whenever the user's files or albums may have
+// lost writes. It combines the last restore from a backup with the eras of the user's spaces. A new
+// era begins when a space continues without most of its Raft voters, and so perhaps without their
+// last writes.
+func (a Authenticator) dataLossFingerprint(ctx context.Context, who ident.AccountID) (text string) {
+	var resets, eras uint64
+	_ = a.Node.ViewCircleState(func(v circlestate.View) error { // ignore the error: without the circle state, the client gets no directory listing anyway
+		for _, s := range v.MountedSpaces(who) {
+			if p, _ := v.Placement(s.ID); s.Site == nil && s.Bucket == nil { // skip websites and buckets, which Nextcloud apps do not see
+				resets, eras = resets+p.LastResetEra, eras+uint64(p.EraFirstReplica)
+			}
+		}
+		return nil
+	})
+	if resets != 0 {
+		text += fmt.Sprint("-anew", resets)
+	}
+	if eras != 0 {
+		text += fmt.Sprintf("-era%x", eras)
+	}
+	if token := a.LastRestoreID(ctx); token != "" {
+		text += "-restored" + token
+	}
+	return text
+}

@@ -1,0 +1,154 @@
+package calendarui
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"redhen/appliance/feature/calendars/organizer"
+	"redhen/appliance/frontend/page"
+)
+
+// importSummary is the translated outcome of importing a file, or of undoing an import.
+type importSummary struct {
+	Heading                string
+	Lines                  []string
+	ErrorText              string // why the import was aborted
+	ImportID               string // empty if there is nothing to undo
+	Lists                  []importList
+	HasEvents, HasContacts bool
+}
+
+// importList names the entries that need attention for one reason.
+type importList struct {
+	Heading, Text string
+	Entries       []importListEntry
+	UnlistedCount int
+}
+
+type importListEntry struct{ Name, Detail string }
+
+// noticeMessages holds the message keys of the heading and the explanation of each kind of notice.
+var noticeMessages = map[organizer.NoticeKind][2]string{
+	organizer.NoticeDayFirst:          {"import.dates", "import.dates.day"},
+	organizer.NoticeMonthFirst:        {"import.dates", "import.dates.month"},
+	organizer.NoticeDamagedPhone:      {"import.phones", "import.phones.text"},
+	organizer.NoticeBadDate:           {"import.bad-dates", "import.bad-dates.text"},
+	organizer.NoticeUnknownZone:       {"import.zone", "import.zone.text"},
+	organizer.NoticeUnreadableRule:    {"import.rule", "import.rule.text"},
+	organizer.NoticeCancelled:         {"import.cancelled", "import.cancelled.text"},
+	organizer.NoticeKeptStored:        {"import.kept", "import.kept.text"},
+	organizer.NoticeSuperseded:        {"import.versions", "import.versions.text"},
+	organizer.NoticePossibleDuplicate: {"import.similar", "import.similar.text"},
+	organizer.NoticeUnknownColumn:     {"import.columns", "import.columns.text"},
+}
+
+func (or *organizerRequest) redirectToImportSummary(summary importSummary) {
+	or.Redirect("/import/" + or.FlashStore.Put(or.UserSession.Account, summary, time.Hour))
+}
+
+func (or *organizerRequest) handleImportResultPage() error {
+	r, ok := page.GetFlash[importSummary](or.FlashStore, or.UserSession.Account, or.R.PathValue("id"))
+	if !ok {
+		or.Redirect("/import")
+		return nil
+	}
+	return or.Render("imported", page.Page{Title: or.Translate("import.title"), ActiveTab: "more", ExtraStylesheet: stylesheet, Body: r})
+}
+
+func (or *organizerRequest) summarizeImport(r organizer.ImportResult) importSummary {
+	summary := importSummary{Heading: or.Translate("import.nothing"), Lines: or.importLines(r), ImportID: r.ID, HasEvents: r.EventCount > 0, HasContacts: r.ContactCount > 0}
+	if counts := slices.Concat(or.countText("count.event", r.EventCount), or.countText("import.count.todo", r.TodoCount),
+		or.countText("import.count.journal", r.JournalCount), or.countText("count.contact", r.ContactCount)); len(counts) > 0 && r.AddedCount+r.UpdatedCount > 0 {
+		summary.Heading = or.Translate("import.done", "items", or.Translator.JoinList(counts))
+	}
+	if r.FailedCount > 0 {
+		summary.Lists = append(summary.Lists, or.skippedList(r))
+	}
+	for _, kind := range slices.Sorted(maps.Keys(r.Notices)) {
+		summary.Lists = append(summary.Lists, or.noticeList(noticeMessages[kind][0], noticeMessages[kind][1], r.Notices[kind])...)
+	}
+	return summary
+}
+
+// countText returns the message for a number, or nothing if the number is zero.
+func (or *organizerRequest) countText(key string, n int) []string {
+	if n == 0 {
+		return nil
+	}
+	return []string{or.Translate(key, "n", n)}
+}
+
+func (or *organizerRequest) importLines(r organizer.ImportResult) (lines []string) {
+	if r.UnchangedCount+r.UpdatedCount > 0 {
+		lines = slices.Concat(or.countText("import.came", r.AddedCount), or.countText("import.already", r.UnchangedCount), or.countText("import.changed", r.UpdatedCount))
+	}
+	if len(r.CollectionTitles) > 0 && r.AddedCount+r.UpdatedCount > 0 {
+		lines = append(lines, or.Translate("import.into", "names", or.quotedTitles(r.CollectionTitles)))
+	}
+	if r.TodoCount+r.JournalCount > 0 {
+		lines = append(lines, or.Translate("import.todos"))
+	}
+	switch {
+	case r.MinHouseCopies == 1 && len(or.Circle.Roster().ActiveHouses()) == 1:
+		lines = append(lines, or.Translate("kept.here"))
+	case r.MinHouseCopies > 0:
+		lines = append(lines, or.Translate("kept", "n", r.MinHouseCopies))
+	}
+	return lines
+}
+
+func (or *organizerRequest) quotedTitles(titles []string) string {
+	var quoted []string
+	for _, title := range titles {
+		quoted = append(quoted, or.Translate("import.named", "name", or.displayTitle(title)))
+	}
+	return or.Translator.JoinList(quoted)
+}
+
+func (or *organizerRequest) skippedList(r organizer.ImportResult) importList {
+	list := importList{Heading: or.Translate("import.failed", "n", r.FailedCount), Text: or.Translate("import.failed.text"), UnlistedCount: r.FailedCount - len(r.Rejected)}
+	for _, e := range r.Rejected {
+		details := append(or.countText("import.line", e.Line), or.describeImportError(e.Reason))
+		if e.Value != "" {
+			details = append(details, or.Translate("import.named", "name", e.Value))
+		}
+		list.Entries = append(list.Entries, importListEntry{cmp.Or(e.Name, or.Translate("agenda.untitled")), strings.Join(details, " ")})
+	}
+	return list
+}
+
+// noticeList returns the list for some notices, or nothing if there are none.
+func (or *organizerRequest) noticeList(headingKey, textKey string, notices organizer.NoticeList) []importList {
+	if notices.Count == 0 {
+		return nil
+	}
+	list := importList{Heading: or.Translate(headingKey), Text: or.Translate(textKey), UnlistedCount: notices.Count - len(notices.Listed)}
+	for _, n := range notices.Listed {
+		if n.Name == "" {
+			n = organizer.Notice{Name: cmp.Or(n.Value, or.Translate("agenda.untitled"))}
+		}
+		list.Entries = append(list.Entries, importListEntry{n.Name, n.Value})
+	}
+	return []importList{list}
+}
+
+func (or *organizerRequest) handleUndoImport() error {
+	r, err := or.Organizer.UndoImport(or.R.Context(), or.userFiles, or.R.PostFormValue("import"))
+	if err != nil {
+		return err
+	}
+	summary := importSummary{
+		Heading: or.Translate("import.undone"),
+		Lines:   slices.Concat(or.countText("import.undone.removed", r.RemovedCount), or.countText("import.undone.restored", r.RestoredCount)),
+		Lists: slices.Concat(or.noticeList("import.undone.edited", "import.undone.edited.text", r.Edited),
+			or.noticeList("import.undone.expired", "import.undone.expired.text", r.Expired)),
+	}
+	if len(summary.Lines) == 0 {
+		summary.Heading = or.Translate("import.undone.nothing")
+	}
+	or.redirectToImportSummary(summary)
+	return nil
+}

@@ -1,0 +1,193 @@
+// Package connectui serves the pages with which users connect their client apps. The pages say what
+// to install and what to enter, create app passwords and QR codes, and approve the login flows that
+// clients start themselves. They also show the status of each device.
+package connectui
+
+import (
+	"cmp"
+	"context"
+	"embed"
+	"net/netip"
+	"net/url"
+	"strings"
+
+	"redhen/appliance/account"
+	"redhen/appliance/circle"
+	"redhen/appliance/feature/devices/device"
+	"redhen/appliance/files/audience"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
+	"redhen/appliance/public/domain"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// Templates holds the HTML templates of this package.
+//
+//go:embed templates
+var Templates embed.FS
+
+const stylesheet = "connect.css"
+
+// AccountFinder looks up the accounts of the circle. [circle.Circle] implements it.
+type AccountFinder interface {
+	Account(login string) (circlestate.Account, error)
+	// Partitioned reports whether too few houses are reachable to change an account.
+	Partitioned() bool
+}
+
+// SpaceOpener opens an account's view of the named space.
+type SpaceOpener interface {
+	Space(ctx context.Context, account ident.AccountID, name string) (*space.FS, error)
+}
+
+// Pages serves the pages for connecting clients. Devices, FreshReport and DescribeUploadReaders
+// are optional.
+type Pages struct {
+	AppPasswords  *circle.Circle
+	AccountFinder AccountFinder
+	LoginFlows    *account.Authenticator
+	Status        status.Reporter
+	Devices       *device.Tracker // nil means that the pages list no devices
+	Spaces        SpaceOpener
+	// FreshReport returns a status report that is not cached. It is required if Devices is set.
+	FreshReport func(context.Context) (status.Report, error)
+	// PublicDomain returns the public host[:port] of the circle, or an empty string while the
+	// circle has no working domain name.
+	PublicDomain func() string
+	// DescribeUploadReaders says who else sees the photos in some top-level folders. It may be nil.
+	DescribeUploadReaders func(q *page.Request, folderNames ...string) []string
+}
+
+// Routes returns the handlers and templates of the pages. See also [Pages.ServeLoginFlow].
+func (p *Pages) Routes() page.Routes {
+	routes := map[string]page.Handler{
+		"POST /me/devices":                      page.WithCommitTimeout(page.WithForm(p.handleCreateAppPassword)),
+		"GET /me/devices/{id}":                  p.handleNewPasswordPage,
+		"POST /me/devices/remove":               page.WithCommitTimeout(page.WithForm(p.handleRevokeAppPassword)),
+		"GET " + approvalPathPrefix + "{link}":  p.handleApprovalPage,
+		"POST " + approvalPathPrefix + "{link}": page.WithCommitTimeout(page.WithForm(p.handleApproveClient)),
+
+		"GET " + devicesPath:                    p.handleDevicesPage,
+		"GET " + devicesPath + "/{id}":          p.withDevice(p.handleSetupPage),
+		"POST " + devicesPath + "/{id}/dismiss": p.withDevice(p.handleDismiss),
+		"POST " + devicesPath + "/{id}/wait":    page.WithCommitTimeout(page.WithForm(p.handleSetWaits)),
+		"POST " + devicesPath + "/{id}/checked": page.WithCommitTimeout(page.WithForm(p.handleReviewed)),
+		"POST " + formerReviewedPath:            page.WithCommitTimeout(p.handleFormerReviewed),
+		"GET /live/devices/{id}":                p.handleLiveSetup,
+		"GET " + reuploadsPath:                  p.handleReuploadsPage,
+		"POST " + reuploadsPath:                 page.WithForm(p.handleReuploadsAction),
+		"POST " + reuploadsPath + "/dismiss":    p.handleDismissReuploads,
+	}
+	for _, kind := range []clientKind{kindPhone, kindComputer, kindCalendar, kindNetworkFolder} {
+		routes["GET "+kind.pagePath()] = func(q *page.Request) error { return p.renderConnectPage(q, kind, p.newConnectForm(q)) }
+	}
+	return page.Routes{Templates: Templates, Authenticated: routes, Cards: page.Cards{page.CardsOther: p.deviceCards}, MenuEntry: p.devicesEntry}
+}
+
+// clientKind is the kind of client to connect. Each kind has its own section of the page.
+type clientKind string
+
+const (
+	kindPhone         clientKind = "phone"
+	kindComputer      clientKind = "computer"
+	kindCalendar      clientKind = "calendar"
+	kindNetworkFolder clientKind = "folder" // a network folder that uses plain WebDAV
+)
+
+func (kind clientKind) pagePath() string {
+	if kind == kindPhone {
+		return "/connect"
+	}
+	return "/connect/" + string(kind)
+}
+
+// serverAddress is the server address to enter in a client, and says from where that address works.
+type serverAddress struct {
+	Address       string
+	WebDAVAddress string // the URL of the user's files
+	PublicDomain  string // the circle's domain name, if Address uses it; empty if Address works only in this house
+	HouseName     string
+	IsIPAddress   bool   // Address has an IP address, which the router may change
+	KeepersToAsk  string // who can set up a domain name for the circle, if the user cannot
+}
+
+// serverAddressFor returns the address for a kind of client. It prefers the domain name of the
+// whole circle, which outlives any one house. Without a domain name, phones get the IP address of
+// the box, because Android apps often cannot resolve names that end in .local.
+func (p *Pages) serverAddressFor(q *page.Request, kind clientKind) serverAddress {
+	r := serverAddress{Address: q.BaseURL(), PublicDomain: p.PublicDomain(), HouseName: q.LocalBoxNames().House, KeepersToAsk: q.KeepersToAsk()}
+	host := page.NormalizeHost(q.R.Host)
+	switch ipURL := q.IPBaseURL(q.R); {
+	case r.PublicDomain != "":
+		r.Address = "https://" + r.PublicDomain
+	case q.R.TLS != nil && domain.IsHomeName(host): // encrypted, but only for this house
+	case q.R.TLS != nil: // a TLS request used the public domain name, so the name works even if PublicDomain is empty
+		r.PublicDomain = q.R.Host
+	case (kind == kindPhone || kind == kindCalendar) && strings.HasSuffix(host, ".local") && ipURL != "":
+		r.Address, r.IsIPAddress = ipURL, true
+	default:
+		if kind == kindPhone { // "localhost" would not work from a phone
+			r.Address = cmp.Or(q.LocalBaseURL(), r.Address)
+		}
+		_, err := netip.ParseAddr(page.NormalizeHost(strings.TrimPrefix(r.Address, "http://")))
+		r.IsIPAddress = err == nil
+	}
+	r.WebDAVAddress = r.Address + "/dav/" + url.PathEscape(q.UserSession.LoginName) + "/"
+	if kind == kindNetworkFolder {
+		r.Address = r.WebDAVAddress
+	}
+	return r
+}
+
+// replicationSummary describes how well a user's files are replicated, for a user who considers
+// deleting them from a phone.
+type replicationSummary struct {
+	StatusText            string
+	SafeToDeleteFromPhone bool // at least two houses have all of the files
+}
+
+func (p *Pages) summarizeReplication(q *page.Request) replicationSummary {
+	r, err := p.Status.Report(q.R.Context())
+	if err != nil {
+		if q.R.Context().Err() == nil {
+			q.Logger.Warn("cannot build status report", "err", err)
+		}
+		return replicationSummary{StatusText: q.Translate("calm.unknown")}
+	}
+	s, _ := r.SpaceByName(q.UserSession.LoginName)
+	isWaiting := s.UnreplicatedWrites+len(s.Backlogs) > 0 || r.ContributionOf(q.UserSession.LoginName).IsWaiting()
+	return replicationSummary{
+		StatusText:            r.SummaryFor(q.Translator, q.UserSession.LoginName, q.IsKeeper()).Text,
+		SafeToDeleteFromPhone: len(s.HousesWithCompleteCopy) > 1 && !s.LacksQuorum && !isWaiting,
+	}
+}
+
+// connectBody is the template data of the "Connect" page. If NewPassword is set, it is the data of
+// the page that shows a new app password.
+type connectBody struct {
+	serverAddress
+	ClientKind         clientKind
+	ReplicationSummary replicationSummary
+	NewPassword        *newAppPassword
+	DeletesCheckbox    deletesCheckbox
+	UploadNotes        []string // say who else would see the photos that a phone uploads
+}
+
+func (p *Pages) buildConnectBody(q *page.Request, kind clientKind) connectBody {
+	b := connectBody{serverAddress: p.serverAddressFor(q, kind), ClientKind: kind}
+	if kind == kindPhone {
+		b.ReplicationSummary = p.summarizeReplication(q)
+	}
+	return b
+}
+
+func (p *Pages) renderConnectPage(q *page.Request, kind clientKind, f *page.Form) error {
+	b := p.buildConnectBody(q, kind)
+	b.DeletesCheckbox = p.newDeletesCheckbox(f)
+	if kind == kindPhone && p.DescribeUploadReaders != nil {
+		b.UploadNotes = p.DescribeUploadReaders(q, audience.CameraFolderNames()...)
+	}
+	return q.Render("connect", page.Page{Title: q.Translate("connect.title"), ActiveTab: "more", ExtraStylesheet: stylesheet, Form: f, Body: b})
+}

@@ -1,0 +1,299 @@
+package connectui
+
+import (
+	"slices"
+	"time"
+
+	"redhen/appliance/feature/devices/device"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
+)
+
+const (
+	devicesPath        = "/devices"
+	formerReviewedPath = devicesPath + "/disconnected/checked"
+	// commitCheckTimeout limits how long a page waits for a box that stores the user's files.
+	commitCheckTimeout = time.Second
+	// maxClockDifference is how much newer than an upload at another box a cached status report must
+	// be, to be sure to cover that upload.
+	maxClockDifference = time.Minute
+	// setupGracePeriod is how long after its first connection a phone may take to upload a photo
+	// before the home page points that out.
+	setupGracePeriod = time.Hour
+)
+
+// overview describes the current user's devices.
+func (p *Pages) overview(q *page.Request) (o device.Overview, err error) {
+	if p.Devices == nil {
+		return o, nil
+	}
+	return p.Devices.Overview(q.UserSession.Account)
+}
+
+// newConnectForm returns the form that connects a device. If one of the user's phones waits for a
+// second house, the form proposes that too, because the user may be connecting the same phone again.
+func (p *Pages) newConnectForm(q *page.Request) *page.Form {
+	o, _ := p.overview(q) // the form still asks
+	if slices.ContainsFunc(o.Devices, func(s device.Status) bool { return s.IsPhoneApp && p.mayDelete(q, s) }) {
+		return q.NewFormWithValues(map[string]string{"deletes": "on"})
+	}
+	return q.NewForm()
+}
+
+// mayDelete reports whether the user has said, or may have said before format level 5, that a
+// device deletes what it uploads.
+func (p *Pages) mayDelete(q *page.Request, s device.Status) bool {
+	if settings := p.Devices.Settings(q.UserSession.Account, s.ID); settings.IsAnswered {
+		return settings.DeletesPhotos
+	}
+	return p.Devices.Waits(q.UserSession.Account, s.ID)
+}
+
+// deviceView is the template data of one device.
+type deviceView struct {
+	device.Status
+	// Photos describes the newest photo that is backed up or, failing that, that has arrived.
+	// Waiting says why there is no DeletionAdvice, unless Review does.
+	Connection, Photos, Waiting string
+	DeletionAdvice              *deletionAdvice
+	Review                      *review
+	Problem                     *page.ActionCard
+	// Deleting says what happens to the uploads of a device that deletes them.
+	Deleting        string
+	DeletesCheckbox deletesCheckbox
+	// IsUnanswered means that the user has yet to say whether this phone deletes what it uploads.
+	IsUnanswered bool
+}
+
+// ago says how long ago t was.
+func ago(q *page.Request, t time.Time) string {
+	switch d := q.Now().Sub(t); {
+	case d < time.Hour:
+		return q.Translate("devices.ago.now")
+	case d < 48*time.Hour:
+		return q.Translate("devices.ago.hours", "n", int(d.Hours()))
+	default:
+		return q.Translate("devices.ago.days", "n", int(d.Hours()/24))
+	}
+}
+
+// newestBackedUp returns the date of the device's newest photo that is known to be in two houses,
+// or the zero time. It also returns that while this box knows of a missing file. It asks no other box.
+func (p *Pages) newestBackedUp(q *page.Request, r status.Report, s device.Status) time.Time {
+	own, _ := r.SpaceByName(q.UserSession.LoginName)
+	// While only one house votes, a commit proves nothing, and a report from before the upload
+	// does not cover the photo.
+	if len(own.HousesWithCompleteCopy) < 2 || own.VotingHouseCount < 2 && r.Time.Unix() <= s.LastUpload.Unix() {
+		return time.Time{}
+	}
+	if missing, _ := p.Devices.LocalProblems(q.R.Context(), q.UserSession.Account, s.ID); missing > 0 {
+		return time.Time{}
+	}
+	if p.Devices.LastRewoundAt(q.R.Context(), q.UserSession.Account, s.ID) != 0 {
+		return time.Time{}
+	}
+	return p.newestCommitted(q, s)
+}
+
+// addDeletingSetting describes whether a device deletes what it uploads.
+func (p *Pages) addDeletingSetting(q *page.Request, r status.Report, c device.Check, v *deviceView) {
+	if c.NeedsFormatLevel {
+		v.DeletesCheckbox.IsTicked = p.Devices.Waits(q.UserSession.Account, v.ID)
+		if v.DeletesCheckbox.IsTicked && v.IsPhoneApp {
+			v.Deleting = q.Translate("devices.deletes.outdated")
+		}
+		return
+	}
+	settings := p.Devices.Settings(q.UserSession.Account, v.ID)
+	v.DeletesCheckbox = deletesCheckbox{IsTicked: settings.DeletesPhotos, IsEnforced: true}
+	v.IsUnanswered = v.IsPhoneApp && !settings.IsAnswered
+	if settings.DeletesPhotos {
+		v.Deleting = describeDeleting(q, r, c)
+	}
+}
+
+func (p *Pages) describeDevice(q *page.Request, r status.Report, s device.Status, c device.Check) deviceView {
+	v := deviceView{Status: s, Connection: q.Translate("devices.unseen"), Problem: findProblem(q, r, s)}
+	p.addDeletingSetting(q, r, c, &v)
+	if !s.LastUpload.IsZero() || c.ProblemCount > 0 {
+		v.Review = newReview(q, s.ID, c)
+	}
+	if !s.LastSeen.IsZero() {
+		v.Connection = q.Translate("devices.seen", "ago", ago(q, s.LastSeen))
+	}
+	if s.LastUpload.IsZero() {
+		if s.IsPhoneApp && s.IsNew {
+			v.Photos = q.Translate("devices.photos.none")
+		} else if s.IsPhoneApp {
+			v.Photos = q.Translate("devices.photos.none-since", "date", q.Translator.FormatDate(s.FirstSeen.In(q.Now().Location())))
+		}
+		return v
+	}
+	p.addAdvice(q, r, c, &v)
+	return v
+}
+
+// findProblem returns the card that says why a device backs nothing up, or nil.
+func findProblem(q *page.Request, r status.Report, s device.Status) *page.ActionCard {
+	kind, path, button := "", devicesPath+"/"+s.ID, "devices.check"
+	switch {
+	case s.IsBoxGone:
+		kind, path, button = "gone", "/connect", "devices.reconnect"
+		if !s.IsPhoneApp {
+			path = kindComputer.pagePath()
+		}
+	case s.IsPhoneApp && isSilent(r, s):
+		kind, path, button = "offline", "/connect", "devices.reconnect"
+	case s.HasStopped && s.LastSeen.Sub(s.LastUpload) > 24*time.Hour && q.Now().Sub(s.LastSeen) < 3*24*time.Hour:
+		kind = "idle"
+	case s.HasStopped:
+		kind = "stopped"
+	case s.IsPhoneApp && s.IsNew && s.LastUpload.IsZero() && q.Now().Sub(s.FirstSeen) > setupGracePeriod:
+		kind = "empty"
+	default:
+		return nil
+	}
+	args := []any{"name", s.Name, "box", s.BoxName, "address", s.Address, "ago", ago(q, s.LastUpload)}
+	return &page.ActionCard{
+		Key: "device " + kind + " " + s.ID, Heading: q.Translate("devices.problem."+kind, args...), Text: q.Translate("devices.problem."+kind+".text", args...),
+		ButtonPath: path, ButtonLabel: q.Translate(button), DismissURL: devicesPath + "/" + s.ID + "/dismiss",
+	}
+}
+
+// isSilent reports whether the device's address leads to a box that has been offline for days.
+func isSilent(r status.Report, s device.Status) bool {
+	return slices.ContainsFunc(r.Houses, func(h status.House) bool {
+		return slices.ContainsFunc(h.Boxes, func(b status.Box) bool { return b.ID == s.Box && b.IsSilent })
+	})
+}
+
+func (p *Pages) deviceCards(q *page.Request, r status.Report) (cards []page.ActionCard) {
+	o, _ := p.overview(q) // the devices page shows the error
+	for _, s := range o.Devices {
+		if card := findProblem(q, r, s); card != nil && !s.IsDismissed {
+			cards = append(cards, *card)
+		}
+		cards = append(cards, p.uploadCards(q, r, s)...)
+	}
+	cards = append(cards, p.formerDeviceCards(q)...)
+	if !o.ReuploadedAt.IsZero() {
+		cards = append(cards, page.ActionCard{
+			Key: "reuploaded", Heading: q.Translate("reuploads.card"), Text: q.Translate("reuploads.card.text"),
+			ButtonPath: reuploadsPath, ButtonLabel: q.Translate("reuploads.review"), DismissURL: reuploadsPath + "/dismiss",
+		})
+	}
+	return cards
+}
+
+// StatusLine is a short link to the status of a user's devices. Text is empty if there is no phone.
+type StatusLine struct {
+	Text, Path     string
+	NeedsAttention bool
+}
+
+// StatusLine describes the phone that the user has connected last or, without one, the last device
+// that has uploaded photos.
+func (p *Pages) StatusLine(q *page.Request, r status.Report) StatusLine {
+	o, _ := p.overview(q) // the devices page shows the error
+	var s device.Status
+	for _, d := range o.Devices {
+		if d.IsPhoneApp || !s.IsPhoneApp && !d.LastUpload.IsZero() {
+			s = d
+		}
+	}
+	line := StatusLine{Path: devicesPath, NeedsAttention: true}
+	if s.ID == "" {
+		return StatusLine{}
+	} else if s.LastUpload.IsZero() {
+		line.Text = q.Translate("devices.line.none", "name", s.Name)
+	} else if newest := p.newestBackedUp(q, r, s); newest.IsZero() {
+		line.Text = q.Translate("devices.line.waiting", "name", s.Name)
+	} else {
+		line.Text, line.NeedsAttention = q.Translate("devices.line", "name", s.Name, "ago", ago(q, newest)), s.HasStopped || s.IsBoxGone
+	}
+	return line
+}
+
+// describeDevices describes the user's devices, or only the one with the given ID.
+func (p *Pages) describeDevices(q *page.Request, id string) (list []deviceView, _ error) {
+	o, err := p.overview(q)
+	if err != nil {
+		return nil, err
+	}
+	checks, err := p.Devices.CheckUploads(q.R.Context(), q.UserSession.Account, o.Devices)
+	if err != nil {
+		return nil, err
+	}
+	r := p.reportAfter(q, checks)
+	for i, s := range o.Devices {
+		if id == "" || s.ID == id {
+			list = append(list, p.describeDevice(q, r, s, checks[i]))
+		}
+	}
+	return list, nil
+}
+
+func (p *Pages) handleDevicesPage(q *page.Request) error {
+	list, err := p.describeDevices(q, "")
+	if err != nil {
+		return err
+	}
+	return q.Render("devices", page.Page{Title: q.Translate("devices.title"), ActiveTab: "more", ExtraStylesheet: stylesheet, Body: list})
+}
+
+// withDevice returns a handler for the device that the URL names. It redirects to the list of
+// devices if there is no such device.
+func (p *Pages) withDevice(handle func(*page.Request, device.Status) error) page.Handler {
+	return func(q *page.Request) error {
+		o, err := p.overview(q)
+		if err != nil {
+			return err
+		}
+		i := slices.IndexFunc(o.Devices, func(s device.Status) bool { return s.ID == q.R.PathValue("id") })
+		if i < 0 {
+			q.Redirect(devicesPath)
+			return nil
+		}
+		return handle(q, o.Devices[i])
+	}
+}
+
+// handleSetupPage shows how to turn on a phone's backup, and whether its first photo has arrived.
+func (p *Pages) handleSetupPage(q *page.Request, s device.Status) error {
+	list, err := p.describeDevices(q, s.ID)
+	if err != nil {
+		return err
+	}
+	v := append(list, deviceView{Status: s})[0] // the list is empty if the device has just been disconnected
+	return q.Render("device", page.Page{Title: v.Name, ActiveTab: "more", ExtraStylesheet: stylesheet, AutoUpdates: true, Body: v})
+}
+
+func (p *Pages) handleLiveSetup(q *page.Request) error {
+	return q.ServeLiveFragment("device", "device-progress", func() (any, <-chan struct{}, error) {
+		list, err := p.describeDevices(q, q.R.PathValue("id"))
+		if err != nil {
+			return nil, nil, err
+		}
+		return append(list, deviceView{})[0], nil, nil
+	})
+}
+
+func (p *Pages) handleDismiss(q *page.Request, s device.Status) error {
+	p.Devices.Dismiss(q.UserSession.Account, s)
+	q.Redirect("/")
+	return nil
+}
+
+func (p *Pages) handleSetWaits(q *page.Request, f *page.Form) error {
+	return p.withDevice(func(q *page.Request, s device.Status) error {
+		if err := p.Devices.SetDeletesPhotos(q.R.Context(), q.UserSession.Account, s.ID, f.Get("deletes") != ""); err != nil {
+			return err
+		}
+		return q.RedirectWithMessage(devicesPath+"/"+s.ID, q.Translate("devices.wait.saved"))
+	})(q)
+}
+
+func (p *Pages) devicesEntry(q *page.Request) (page.MenuEntry, bool) {
+	o, _ := p.overview(q) // the page is of no use while the records are unreadable
+	return page.MenuEntry{Path: devicesPath, Label: q.Translate("devices.title"), Icon: "phone"}, len(o.Devices) > 0
+}

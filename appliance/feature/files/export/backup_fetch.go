@@ -1,0 +1,323 @@
+package export
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"redhen/appliance/circle/spaceprovider"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
+	"redhen/appliance/feature/backups/backup"
+	"redhen/appliance/feature/backups/format"
+	"redhen/appliance/feature/backups/rebuild"
+	"redhen/provision/ident"
+	"redhen/provision/text/collation"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+const (
+	parallelFetches = 16  // files that a fetch copies at once
+	maxFetchMissing = 100 // paths that a fetch lists
+)
+
+// FetchRequest asks for a folder or file as it was at an earlier time.
+type FetchRequest struct {
+	User       ident.AccountID
+	Path       string    // in the user's files, or beginning with the title of a space that the user owned
+	Before     time.Time // the newest backup before this time is used
+	Translator *i18n.Translator
+}
+
+// FetchState is the progress or the result of a fetch.
+type FetchState struct {
+	api.BackupFetch
+	Err error // the caller translates it into Failure
+}
+
+// Fetcher copies folders from encrypted backups into the files of their owners, one at a time. It
+// replaces nothing, and repeating an interrupted fetch completes it. It is safe for concurrent use.
+type Fetcher struct {
+	backups  *backup.Service
+	spaces   *spaceprovider.Provider
+	tempPath string
+	requests chan FetchRequest
+
+	mu     sync.Mutex
+	isBusy bool
+	states map[ident.AccountID]FetchState
+}
+
+// NewFetcher returns a Fetcher that keeps decrypted data in a file at tempPath while it works.
+func NewFetcher(backups *backup.Service, spaces *spaceprovider.Provider, tempPath string) *Fetcher {
+	return &Fetcher{backups: backups, spaces: spaces, tempPath: tempPath, requests: make(chan FetchRequest, 1), states: map[ident.AccountID]FetchState{}}
+}
+
+// HasBackups reports whether the circle has a place for backups.
+func (f *Fetcher) HasBackups() bool { return len(f.backups.Targets()) > 0 }
+
+// Start begins a fetch in the background, unless one is running.
+func (f *Fetcher) Start(r FetchRequest) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.isBusy {
+		return i18n.Conflict("busy", "fetch.busy")
+	}
+	f.isBusy, f.states[r.User] = true, FetchState{BackupFetch: api.BackupFetch{IsRunning: true}}
+	f.requests <- r
+	return nil
+}
+
+// State returns the state of a user's last fetch since the box started, or else the zero value.
+func (f *Fetcher) State(user ident.AccountID) FetchState {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.states[user]
+}
+
+func (f *Fetcher) update(user ident.AccountID, change func(*FetchState)) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	s := f.states[user]
+	change(&s)
+	f.states[user] = s
+}
+
+// Run carries out the requests until ctx ends.
+func (f *Fetcher) Run(ctx context.Context) error {
+	for {
+		select {
+		case r := <-f.requests:
+			err := f.fetch(ctx, r)
+			f.update(r.User, func(s *FetchState) { s.IsRunning, s.Err, f.isBusy = false, err, false })
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// findSnapshot returns the newest snapshot before a time. It asks no further target, and so no
+// partner, once it has one from the last day before that time.
+func (f *Fetcher) findSnapshot(ctx context.Context, r FetchRequest) (target string, best format.Snapshot, failure error) {
+	targets, oldest := f.backups.Targets(), time.Time{}
+	slices.SortStableFunc(targets, func(a, b backup.Target) int { return strings.Compare(string(b.Box), string(a.Box)) })
+	for _, t := range targets {
+		if r.Before.Sub(best.Time) < 24*time.Hour {
+			break
+		}
+		list, err := f.listSnapshots(ctx, t.ID)
+		failure = cmp.Or(failure, err)
+		for _, s := range list {
+			if s.Time.Before(r.Before) && !s.Time.Before(best.Time) {
+				target, best = t.ID, s
+			} else if oldest.IsZero() || s.Time.Before(oldest) {
+				oldest = s.Time
+			}
+		}
+	}
+	if target != "" {
+		return target, best, nil
+	} else if !oldest.IsZero() {
+		return "", best, i18n.NewError("fetch.too-early", "date", r.Translator.FormatDate(oldest.In(r.Before.Location())))
+	}
+	return "", best, cmp.Or(failure, format.ErrNoBackup)
+}
+
+// listSnapshots returns the snapshots at a target, also those of which only the header's copy is left.
+func (f *Fetcher) listSnapshots(ctx context.Context, target string) ([]format.Snapshot, error) {
+	list, err := f.backups.Snapshots(ctx, target)
+	isHeaderDamaged := errors.Is(err, format.ErrDamaged) || len(list) > 0 && list[len(list)-1].NewerUnreadable > 0
+	if !isHeaderDamaged {
+		return list, err
+	}
+	source, keys, closeSource, err := f.backups.OpenSource(ctx, target)
+	if err != nil {
+		return list, err
+	}
+	defer closeSource()
+	return format.ListForRestore(ctx, source, keys.Codes()...)
+}
+
+func (f *Fetcher) fetch(ctx context.Context, r FetchRequest) error {
+	target, snapshot, err := f.findSnapshot(ctx, r)
+	if err != nil {
+		return err
+	}
+	f.update(r.User, func(s *FetchState) { s.BackupTime = snapshot.Time })
+	source, keys, closeSource, err := f.backups.OpenSource(ctx, target)
+	if err != nil {
+		return err
+	}
+	defer closeSource()
+	source, closeMirrors := withMirrors(ctx, f.backups, target, source)
+	defer closeMirrors()
+	snapshot.Keys = slices.Concat(snapshot.Keys, keys) // a replaced object may have a later key
+	b, err := OpenBackup(ctx, source, snapshot, f.tempPath)
+	if err != nil {
+		return err
+	}
+	defer b.Close()
+	snapshot = b.Snapshot
+	f.update(r.User, func(s *FetchState) { s.BackupTime = snapshot.Time })
+	from, found, err := b.locate(ctx, r)
+	if _, isRefusal := errors.AsType[*i18n.Error](err); isRefusal && !errors.Is(err, format.ErrSourceGone) && b.mayHide(found.space) {
+		return i18n.NewError("fetch.list-damaged.not-found")
+	}
+	if err != nil {
+		return err
+	}
+	to, err := f.spaces.OrganizerCircle().PersonalSpace(r.User, r.User, false)
+	if err != nil {
+		return err
+	}
+	// The time of day keeps two backups of one day apart.
+	dir, err := to.EnsureFolder(ctx, "/"+r.Translator.Translate("fetch.folder", "time", snapshot.Time.In(r.Before.Location()).Format("2006-01-02 15.04")))
+	if err == nil {
+		dir, err = to.EnsureFolder(ctx, space.SanitizePath(path.Join(dir, found.spaceTitle, path.Dir(found.Path))))
+	}
+	if err != nil {
+		return err
+	}
+	copies, copyCtx := errgroup.WithContext(ctx)
+	copies.SetLimit(parallelFetches)
+	c := fetchCopier{from, to, copies, func(change func(*FetchState)) { f.update(r.User, change) }}
+	c.update(func(s *FetchState) { s.Folder = path.Join(dir, map[bool]string{true: found.Name}[found.IsDir]) })
+	err = c.copy(copyCtx, found.Info, path.Join(dir, found.Name))
+	if err = cmp.Or(copies.Wait(), err); err != nil {
+		return err
+	}
+	return c.reportListDamage(b.damageOf(found.space), found.Info)
+}
+
+// mayHide reports whether damage to a list can be the reason why something is not found in a space.
+func (b *Backup) mayHide(space ident.ShardID) bool {
+	return b.mayLackAccounts() || b.damageOf(space) != nil
+}
+
+// reportListDamage adds the files at or below src that a damaged list has cost. For a folder, it returns
+// an error if it can name none, because the list may have lost files together with their names.
+func (c fetchCopier) reportListDamage(damage *rebuild.ListDamage, src space.Info) error {
+	if damage == nil {
+		return nil
+	}
+	isNamed := false
+	for _, file := range slices.Concat(damage.Lost, damage.Replaced) {
+		if strings.HasPrefix("/"+file+"/", strings.TrimSuffix(src.Path, "/")+"/") {
+			c.addMissing("/" + file)
+			isNamed = true
+		}
+	}
+	if src.IsDir && !isNamed {
+		return i18n.NewError("fetch.list-damaged")
+	}
+	return nil
+}
+
+// located is a file or folder in a backup.
+type located struct {
+	space.Info
+	space      ident.ShardID
+	spaceTitle string // empty in the user's own files
+}
+
+// locate finds what a user has typed, whatever its case. If there is no such thing, the error lists
+// the folders at the deepest level that exists.
+func (b *Backup) locate(ctx context.Context, r FetchRequest) (files *space.FS, at located, err error) {
+	i := slices.IndexFunc(b.Accounts, func(a circlestate.Account) bool { return a.ID == r.User })
+	if i < 0 {
+		return nil, at, i18n.NewError("fetch.no-account")
+	}
+	files, at.Info = b.Files(circlestate.Space{ID: b.Accounts[i].PersonalSpace}), space.Info{Path: "/", IsDir: true}
+	at.space = b.Accounts[i].PersonalSpace
+	for depth, typed := range strings.FieldsFunc(r.Path, func(r rune) bool { return r == '/' || r == '\\' }) {
+		list, err := files.List(ctx, at.Path)
+		if err != nil {
+			return nil, at, err
+		}
+		spaces := map[int]circlestate.Space{} // by position in list
+		for _, sp := range b.Spaces {
+			if depth == 0 && sp.OwnerID == r.User && sp.ID != b.Accounts[i].PersonalSpace && sp.Bucket == nil && sp.DeletedAt == 0 {
+				spaces[len(list)], list = sp, append(list, space.Info{Name: strings.ReplaceAll(cmp.Or(sp.Title, sp.Name), "/", "-"), IsDir: true})
+			}
+		}
+		n := slices.IndexFunc(list, func(e space.Info) bool { return collation.FoldTyped(e.Name) == collation.FoldTyped(typed) })
+		if sp, ok := spaces[n]; ok {
+			files, at.spaceTitle = b.Files(sp), list[n].Name
+			at.space = sp.ID
+		} else if n >= 0 {
+			at.Info = list[n]
+		} else {
+			return nil, at, notInBackup(r.Translator, typed, list)
+		}
+	}
+	return files, at, nil
+}
+
+func notInBackup(tr *i18n.Translator, typed string, beside []space.Info) error {
+	var names []string
+	for _, e := range beside {
+		if e.IsDir {
+			names = append(names, e.Name)
+		}
+	}
+	if len(names) == 0 {
+		return i18n.NewError("fetch.not-found", "name", collation.DisplayName(typed))
+	}
+	shown := min(len(names), 30)
+	return i18n.NewError("fetch.not-found.beside", "name", collation.DisplayName(typed), "folders", tr.FormatFileNames(names[:shown], len(names)-shown))
+}
+
+// fetchCopier copies a tree, and continues past what the backup has lost.
+type fetchCopier struct {
+	from, to *space.FS
+	copies   *errgroup.Group
+	update   func(func(*FetchState))
+}
+
+func (c fetchCopier) copy(ctx context.Context, src space.Info, dst string) error {
+	if !src.IsDir {
+		c.copies.Go(func() error { return c.copyFile(ctx, src.Path, dst) })
+		return ctx.Err()
+	}
+	dst, err := c.to.EnsureFolder(ctx, dst)
+	if err != nil {
+		return err
+	}
+	list, err := c.from.List(ctx, src.Path)
+	for _, e := range list {
+		if err == nil {
+			err = c.copy(ctx, e, space.Join(dst, e.Name))
+		}
+	}
+	return err
+}
+
+func (c fetchCopier) copyFile(ctx context.Context, src, dst string) error {
+	_, err := c.to.CopyFrom(ctx, c.from, src, dst, space.CopyOptions{})
+	switch {
+	case err == nil || errors.Is(err, space.ErrExists):
+		c.update(func(s *FetchState) { s.Files++ })
+	case format.IsLost(err):
+		c.addMissing(src)
+	default:
+		return err
+	}
+	return nil
+}
+
+func (c fetchCopier) addMissing(src string) {
+	c.update(func(s *FetchState) {
+		s.MissingCount++
+		if len(s.Missing) < maxFetchMissing {
+			s.Missing = append(s.Missing, src)
+		}
+	})
+}

@@ -1,0 +1,111 @@
+package filesui
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/files/space"
+	"redhen/raftnode"
+)
+
+// lazySharedStars returns a function that reads the user's stars in shared folders at most once. A
+// listing appears without stars if the user's own space does not answer in time.
+func (r *pageRequest) lazySharedStars() func() album.Stars {
+	return sync.OnceValue(func() album.Stars {
+		ctx, cancel := context.WithTimeout(raftnode.WithFailFast(r.R.Context()), sharedSearchTimeout)
+		defer cancel()
+		stars, _ := r.cfg.Albums.StarsOf(ctx, r.UserSession.Account)
+		return stars
+	})
+}
+
+func (p pathRequest) isInSharedFolder() bool { return p.album != nil && p.album.IsSharedFolder }
+
+// hasStar reports whether the user has starred an entry of the requested space.
+func (p pathRequest) hasStar(entry space.Info) bool {
+	if p.isInSharedFolder() && p.sharedStars != nil {
+		return p.sharedStars().Has(*p.album, entry)
+	}
+	return p.isPersonalSpace() && isStarred(entry)
+}
+
+// setStar adds or removes the user's star on the requested entry.
+func (p pathRequest) setStar(on bool) error {
+	if p.isInSharedFolder() {
+		return p.cfg.Albums.SetStar(p.R.Context(), p.UserSession.Account, *p.album, p.path, on)
+	}
+	if !p.isPersonalSpace() || p.path == "/" {
+		return space.ErrNotFound
+	}
+	var value []byte
+	if on {
+		value = []byte("\n1")
+	}
+	_, err := p.fs.SetProps(p.R.Context(), p.path, map[string][]byte{space.FavouriteProp: value}, space.WriteOptions{})
+	return err
+}
+
+// addSharedStarred adds the entries of shared folders that the user has starred.
+func (p pathRequest) addSharedStarred(found *listing) {
+	hasStars := func(a album.Album) bool { return len(p.sharedStars()[a.ID]) > 0 }
+	p.addFromSharedFolders(found, hasStars, func(ctx context.Context, in *pathRequest) ([]space.Info, bool, error) {
+		entries, err := album.ListStarred(ctx, in.fs, *in.album, p.sharedStars())
+		for i, entry := range entries {
+			if entry.Path == "/" {
+				entries[i].Name = in.album.Title
+			}
+		}
+		return entries, false, err
+	})
+}
+
+// addSharedRecent adds the newest files of the user's shared folders, and applies the limits of the
+// list again.
+func (p pathRequest) addSharedRecent(found *listing) {
+	found.entries = slices.Clone(found.entries) // they belong to the cache
+	p.addFromSharedFolders(found, func(album.Album) bool { return true }, func(ctx context.Context, in *pathRequest) ([]space.Info, bool, error) {
+		newest, err := p.recentCache.GetOrLoad(ctx, in.fs, loadRecent)
+		if err != nil {
+			return nil, false, err
+		}
+		entries, err := stillPresent(ctx, in.fs, newest)
+		return entries, newest.mayHaveMore, err
+	})
+	keepNewest(found)
+}
+
+// stillPresent returns the entries of a cached result of loadRecent that fs still shows. The cache may
+// be a minute old, and must not name a file that has been taken from a member in that time.
+func stillPresent(ctx context.Context, fs *space.FS, cached listing) ([]space.Info, error) {
+	entries := slices.Clone(cached.entries)
+	root, err := fs.Stat(ctx, "/")
+	// mutant: list a file in Recent that has left a shared folder
+	if err != nil || root.DirDigest == cached.rootDigest {
+		return entries, err
+	}
+	var group errgroup.Group
+	for i, entry := range cached.entries {
+		group.Go(func() error {
+			_, err := fs.Stat(ctx, entry.Path)
+			if isConcurrentChange(err) {
+				entries[i] = space.Info{}
+				return nil
+			}
+			return err
+		})
+	}
+	err = group.Wait()
+	return slices.DeleteFunc(entries, func(entry space.Info) bool { return entry.Path == "" }), err
+}
+
+// keep reorders the entries of a listing, and drops those that have no index in order.
+func (l *listing) keep(order []int) {
+	l.entries = reorder(l.entries, order)
+	if l.sharedFolderByEntry != nil {
+		l.sharedFolderByEntry = reorder(l.sharedFolderByEntry, order)
+	}
+}

@@ -1,0 +1,242 @@
+package importer
+
+import (
+	"context"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"redhen/appliance/feature/imports/importer/sourcefs"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+	"redhen/provision/text/collation"
+)
+
+// TranslateCount translates a message that has a {count} placeholder, and formats n with thousands
+// separators.
+func TranslateCount(tr *i18n.Translator, key string, n int, pairs ...any) string {
+	digits := strconv.Itoa(n)
+	for at := len(digits) - 3; at > 0; at -= 3 {
+		digits = digits[:at] + tr.Translate("bring.thousands") + digits[at:]
+	}
+	return tr.Translate(key, append([]any{"n", n, "count", digits}, pairs...)...)
+}
+
+// ContentsMessage describes the contents of the source, for example "12,400 photos and 310 films,
+// 2009 to 2026, 184 GB."
+func (s Stats) ContentsMessage(tr *i18n.Translator) string {
+	var what []string
+	if s.PhotoCount > 0 {
+		what = append(what, TranslateCount(tr, "bring.photos", s.PhotoCount))
+	}
+	if s.VideoCount > 0 {
+		what = append(what, TranslateCount(tr, "bring.films", s.VideoCount))
+	}
+	pairs := []any{"what", tr.JoinList(what), "first", s.FirstYear, "last", s.LastYear, "bytes", tr.FormatBytes(s.TotalBytes)}
+	switch {
+	case what == nil && s.WithheldCount > 0:
+		return tr.Translate("bring.found.withheld")
+	case what == nil:
+		return tr.Translate("bring.found.none")
+	case s.FirstYear == 0:
+		return tr.Translate("bring.found", pairs...)
+	case s.FirstYear == s.LastYear:
+		return tr.Translate("bring.found.year", pairs...)
+	}
+	return tr.Translate("bring.found.years", pairs...)
+}
+
+type countMessage struct {
+	messageKey string
+	count      int
+}
+
+// translateCounts translates the messages whose count is greater than zero.
+func translateCounts(tr *i18n.Translator, all ...countMessage) (lines []string) {
+	for _, c := range all {
+		if c.count > 0 {
+			lines = append(lines, TranslateCount(tr, c.messageKey, c.count))
+		}
+	}
+	return lines
+}
+
+// PreviewMessages returns the messages, in addition to [Stats.ContentsMessage], that a user sees
+// before confirming the import. They cover missing parts, duplicates, skipped files and free space.
+func (s Stats) PreviewMessages(tr *i18n.Translator) []string {
+	lines := append(s.Warnings(tr), translateCounts(tr, countMessage{"bring.here", s.ExistingCount + s.ImportedCount}, countMessage{"bring.gains", s.MetadataPendingCount}, countMessage{"bring.twice", s.DuplicateCount},
+		countMessage{"bring.unread", s.UnreadableCount}, countMessage{"bring.undated", s.UndatedCount}, countMessage{"bring.left", s.skippedFileCount()},
+		countMessage{"bring.skipped-folders", s.SkippedFolderCount}, countMessage{"bring.will-hide", s.HiddenCount}, countMessage{"bring.will-archive", s.ArchivedCount})...)
+	switch {
+	case s.ShortfallBytes > 0:
+		return append(lines, tr.Translate("bring.room.lacks", "bytes", tr.FormatBytes(s.ShortfallBytes)))
+	case s.PendingCount > 0:
+		return append(lines, tr.Translate("bring.room"))
+	}
+	return lines
+}
+
+// ResultMessages returns the messages that describe the outcome of the import.
+func (s Stats) ResultMessages(tr *i18n.Translator) []string {
+	return append(s.Warnings(tr), translateCounts(tr, countMessage{"bring.came", s.ImportedCount}, countMessage{"bring.were-here", s.ExistingCount}, countMessage{"bring.gained", s.MetadataUpdatedCount},
+		countMessage{"bring.twice", s.DuplicateCount}, countMessage{"bring.waits", s.PendingCount}, countMessage{"bring.unread", s.UnreadableCount}, countMessage{"bring.undated", s.UndatedCount},
+		countMessage{"bring.described", s.WithAlbumOrCaptionCount}, countMessage{"bring.left", s.skippedFileCount()},
+		countMessage{"bring.skipped-folders", s.SkippedFolderCount}, countMessage{"bring.hidden", s.HiddenCount}, countMessage{"bring.archived", s.ArchivedCount})...)
+}
+
+// Warnings describes what the export lacks or the circle cannot store yet, and how to get it later.
+func (s Stats) Warnings(tr *i18n.Translator) []string {
+	return append(s.incompleteExportMessages(tr), translateCounts(tr, countMessage{"bring.withheld", s.WithheldCount}, countMessage{"bring.archived-shown", s.ArchivedShownCount})...)
+}
+
+func (s Stats) skippedFileCount() int { return s.SkippedCount - s.SkippedFolderCount }
+
+// incompleteExportMessages returns messages that describe what is missing from an export and what
+// the user can do.
+func (s Stats) incompleteExportMessages(tr *i18n.Translator) (lines []string) {
+	if s.MissingPartCount > 0 {
+		lines = append(lines, tr.Translate("bring.missing", "n", s.MissingPartCount, "parts", s.MissingPartNumbers))
+	}
+	lines = append(lines, translateCounts(tr, countMessage{"bring.no-note", s.MissingSidecarCount}, countMessage{"bring.no-photo", s.OrphanSidecarCount})...)
+	switch {
+	case s.MissingPartCount > 0:
+		return append(lines, tr.Translate("bring.missing.do"))
+	case s.IsExportIncomplete():
+		return append(lines, tr.Translate("bring.missing.maybe")+" "+tr.Translate("bring.missing.do"))
+	}
+	return nil
+}
+
+// ProgressMessage describes how much has been imported so far.
+func (s Stats) ProgressMessage(tr *i18n.Translator) string {
+	return TranslateCount(tr, "bring.far", s.ImportedCount, "all", TranslateCount(tr, "bring.count", s.ImportedCount+s.PendingCount), "done", tr.FormatBytes(s.ImportedBytes), "bytes", tr.FormatBytes(s.ImportedBytes+s.PendingBytes))
+}
+
+// EstimateRemaining estimates the remaining time from the progress made since an earlier snapshot,
+// which was taken elapsed ago. It returns false if no estimate is possible yet.
+func (s Stats) EstimateRemaining(earlier Stats, elapsed time.Duration) (time.Duration, bool) {
+	moved := s.ImportedBytes - earlier.ImportedBytes
+	if moved <= 0 || elapsed < 10*time.Second {
+		return 0, false
+	}
+	return time.Duration(min(float64(elapsed)*float64(s.PendingBytes)/float64(moved), float64(1000*24*time.Hour))), true
+}
+
+// IsSpaceReplicated reports whether, according to a status report, a second house has a complete copy of
+// the space.
+func IsSpaceReplicated(r status.Report, space string) bool {
+	sp, ok := r.SpaceByName(space)
+	return ok && sp.ReplicationKnown && len(sp.HousesWithCompleteCopy) >= 2 && sp.UnreplicatedWrites == 0 && sp.InFlightWrites == 0 && !sp.LacksQuorum
+}
+
+// IsSingleHouse reports whether, according to a status report, the circle has no second house.
+func IsSingleHouse(r status.Report) bool { return len(r.Houses) < 2 }
+
+// SourceEraseAdvice tells the user whether it is safe to erase the disk or export from which the photos
+// were imported. The argument replicated is true if a second house has everything that was
+// imported.
+func (s Stats) SourceEraseAdvice(tr *i18n.Translator, replicated bool) string {
+	key := "bring.erase"
+	switch {
+	case s.HasOmissions() || s.HasWork():
+		return tr.Translate("bring.erase.lacks")
+	case !replicated:
+		key = "bring.erase.not-yet"
+	case s.SkippedCount > 0:
+		key = "bring.erase.photos"
+	}
+	if s.TakeoutPartCount > 0 {
+		return tr.Translate("bring.erase.check-parts", "n", s.TakeoutPartCount) + " " + tr.Translate(key)
+	}
+	return tr.Translate(key)
+}
+
+// Describe returns the file's path and the translated reason.
+func (f SkippedFile) Describe(tr *i18n.Translator) string {
+	return collation.DisplayName(f.Path) + ": " + tr.Translate(f.ReasonKey)
+}
+
+// SaveReport writes a report on the outcome of the import next to the photos, and returns its path.
+// The title is the display name of the source.
+func (p *Plan) SaveReport(ctx context.Context, store Store, tr *i18n.Translator, title string) (string, error) {
+	head := tr.Translate("bring.report.name", "source", collation.DisplayName(title))
+	lines := append([]string{head, "", p.ContentsMessage(tr)}, p.ResultMessages(tr)...)
+	section := func(key string, names []string, all int) {
+		if all > 0 {
+			lines = append(append(lines, "", tr.Translate(key)), names...)
+		}
+		if all > len(names) {
+			lines = append(lines, TranslateCount(tr, "bring.report.more", all-len(names)))
+		}
+	}
+	section("bring.report.unread", describeSkipped(tr, p.UnreadableFiles), p.UnreadableCount)
+	section("bring.why.cannot-hide", p.WithheldPaths, p.WithheldCount)
+	section("bring.report.undated", p.reportLines((*mediaItem).isUndated), p.UndatedCount)
+	section("bring.report.left", describeSkipped(tr, p.SkippedFiles), p.skippedFileCount())
+	section("bring.report.folders", describeSkipped(tr, p.SkippedFolders), p.SkippedFolderCount)
+	section("bring.report.hidden", p.reportLines((*mediaItem).isHidden), p.HiddenCount)
+	section("bring.report.archived", p.reportLines((*mediaItem).isArchived), p.ArchivedCount)
+	section("bring.report.here", p.reportLines(func(it *mediaItem) bool { return it.state == stateAlreadyInStore }), p.ExistingCount)
+	section("bring.report.came", p.reportLines(func(it *mediaItem) bool { return it.state == stateImported }), p.ImportedCount)
+	text := strings.Join(lines, "\r\n") + "\r\n"
+	reportPath, err := store.WriteReport(ctx, p.ImportID, head+".txt", text)
+	if err == nil && p.HiddenCount > 0 { // the report names the hidden photos
+		err = hideFile(ctx, store, reportPath, int64(len(text)))
+	}
+	return reportPath, err
+}
+
+func describeSkipped(tr *i18n.Translator, all []SkippedFile) (lines []string) {
+	for _, m := range all {
+		lines = append(lines, m.Describe(tr))
+	}
+	return lines
+}
+
+// reportLines returns a line with the source path and the destination path for each matching item,
+// up to MaxListedFiles.
+func (p *Plan) reportLines(match func(*mediaItem) bool) (lines []string) {
+	for _, it := range p.items {
+		if match(it) && len(lines) < MaxListedFiles {
+			lines = append(lines, collation.DisplayName(it.Path)+" → "+it.destPath[1:])
+		}
+	}
+	return lines
+}
+
+// FinishTimeMessage describes when the import is expected to finish.
+func FinishTimeMessage(tr *i18n.Translator, now time.Time, remaining time.Duration) string {
+	end := now.Add(remaining)
+	switch {
+	case remaining < time.Minute:
+		return tr.Translate("bring.ready.soon")
+	case remaining < time.Hour:
+		return tr.Translate("bring.ready.in", "span", tr.FormatDuration(remaining))
+	case remaining < 24*time.Hour:
+		return tr.Translate("bring.ready.at", "when", tr.FormatRelativeTime(end.Round(15*time.Minute), now))
+	}
+	return tr.Translate("bring.ready.day", "day", tr.FormatDate(end))
+}
+
+// Describe returns the messages that describe what was undone.
+func (u UndoResult) Describe(tr *i18n.Translator) []string {
+	return append([]string{TranslateCount(tr, "bring.undone", u.RemovedFileCount)}, translateCounts(tr, countMessage{"bring.undone.changed", u.ModifiedSinceImportCount})...)
+}
+
+var takeoutNamePattern = regexp.MustCompile(`^takeout-(\d{4})(\d\d)(\d\d)T\d{6}Z$`)
+
+var partSuffixPattern = regexp.MustCompile(`(?i)((-\d+)?-\d{3})?( ?\(\d+\))?\.(zip|tgz)$`)
+
+// SourceTitle derives the display name of a source from the name of a folder or zip file. All parts
+// of an export get the same title.
+func SourceTitle(name string) string {
+	name = strings.ToValidUTF8(name, "")
+	if title, _, _, ok := parseApplePart(name); ok && title != "" && sourcefs.IsArchive(name) {
+		return title
+	}
+	if loc := partSuffixPattern.FindStringSubmatchIndex(name); loc != nil && loc[2] > 0 {
+		return takeoutNamePattern.ReplaceAllString(name[:loc[0]], "Google Takeout $1-$2-$3")
+	}
+	return name
+}

@@ -1,0 +1,197 @@
+// Package hosting runs the programs of hosted services on this box.
+//
+// The box's keeper consents to each service. For each consent, a worker keeps the image unpacked and
+// the data up to date, and competes for the service's lease like an external runner. While it holds
+// the lease, it runs the program in a container and saves snapshots of the volumes.
+//
+// Managers only change the service's [circlestate.Program]. The workers follow that record, so an
+// update or a request to go back survives the loss of any box.
+package hosting
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"redhen/appliance/feature/services/service"
+	"redhen/appliance/feature/services/lease"
+	"redhen/appliance/feature/services/objects"
+	"redhen/appliance/feature/services/tunnel"
+	"redhen/appliance/public/peerhttp"
+	"redhen/board/container"
+	"redhen/provision/ident"
+	"redhen/provision/p2p"
+	"redhen/provision/sleep"
+	"redhen/provision/slots"
+)
+
+// Config holds the dependencies of a Host. All fields are required.
+type Config struct {
+	Box     ident.BoxID
+	DataDir string // the directory of the box's encrypted files
+	Machine Machine
+	Network *p2p.Host
+
+	Registry      service.Registry
+	CircleChanged func() <-chan struct{}
+	// CircleBarrier waits until Registry shows everything that the circle has decided.
+	CircleBarrier func(context.Context) error
+	Keeper        func() ident.AccountID
+	Store         func(ident.ShardID) objects.Store
+	// LastLockout returns a number that changes with each theft and split.
+	LastLockout func() uint64
+	// Attach makes this box a runner of a service.
+	Attach func(Attachment) Runner
+	// Addresses returns the origin of a service and the OpenID Connect issuer.
+	Addresses func(service.Service) (origin, issuer string, err error)
+
+	ProgramNetwork container.NetworkConfig
+	// ServeHTTPS serves a program's connections to the circle's own names until ctx is done.
+	ServeHTTPS func(ctx context.Context, l net.Listener) error
+	Logger     *slog.Logger
+}
+
+// Attachment is what a [Runner] needs from the worker of a service.
+type Attachment struct {
+	Service   func() service.Service
+	Dial      func(context.Context) (net.Conn, error) // connects a visitor to the program
+	IsUnsaved func() bool                             // the newest snapshot is older than MaxUnsavedTime
+}
+
+// MaxUnsavedTime is how long the changes of a program may stay unsaved before that is a fault.
+const MaxUnsavedTime = 10 * time.Minute
+
+// Runner connects a hosted program to the lease and the bucket of its service.
+type Runner interface {
+	Call(context.Context, lease.Request) (tunnel.Reply, error)
+	// ETag returns the ETag that the lease has during a run.
+	ETag(runID string) string
+	// ServeS3 serves the S3 requests of the current run until ctx is done.
+	ServeS3(ctx context.Context, l net.Listener) error
+	Close()
+}
+
+// Host runs hosted services on one box. It is safe for concurrent use.
+type Host struct {
+	cfg  Config
+	wake chan struct{} // makes Run compare the workers with the consents
+
+	commands slots.Counter[ident.ShardID]
+
+	mu       sync.Mutex
+	consents []consent // the oldest first
+	workers  map[ident.ShardID]*worker
+	logs     map[ident.ShardID]*logBuffer // outlive the workers, so that a stopped service has its log
+}
+
+// New returns a Host and registers its endpoint for other boxes.
+func New(cfg Config) *Host {
+	h := &Host{cfg: cfg, wake: make(chan struct{}, 1), workers: map[ident.ShardID]*worker{}, logs: map[ident.ShardID]*logBuffer{}}
+	h.consents = h.readConsents()
+	mux := http.NewServeMux()
+	handle(mux, statusCall, h.localStatus)
+	handle(mux, logCall, h.localLog)
+	handle(mux, execCall, h.localExec)
+	peerhttp.Handle(cfg.Network, peerEndpoint, mux)
+	return h
+}
+
+// Run keeps a worker running for each service that this box may host. When ctx is done, it stops the
+// programs and saves their data.
+func (h *Host) Run(ctx context.Context) error {
+	var workers sync.WaitGroup
+	closeRuntime := func() {
+		if err := h.cfg.Machine.Runtime.Close(); err != nil {
+			h.cfg.Logger.Warn("cannot remove the remains of containers", "err", err)
+		}
+	}
+	closeRuntime() // containers outlive a process that was killed
+	defer closeRuntime()
+	defer workers.Wait()
+	for isDue := true; ; {
+		changed := h.cfg.CircleChanged()
+		if isDue || slices.ContainsFunc(h.currentConsents(), func(c consent) bool { return !c.IsDeclined }) {
+			h.reconcile(ctx, &workers)
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-changed:
+			isDue = false
+		case <-h.wake:
+			isDue = true
+		}
+	}
+}
+
+// reconcile starts, updates and stops workers, and deletes the disks that no consent covers.
+func (h *Host) reconcile(ctx context.Context, workers *sync.WaitGroup) {
+	targets, _, err := h.targets()
+	if err != nil {
+		return // the box has no circle yet, or cannot read its state
+	}
+	defer h.removeUnusedDisks(targets) // without h.mu, because it waits while another disk is formatted
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for id, w := range h.workers {
+		t, ok := targets[id]
+		if w.isUnwanted.Store(!ok || !t.shouldRun()); w.isUnwanted.Load() || w.lockout != h.cfg.LastLockout() {
+			w.stop() // after a lockout, a new worker starts, with an S3 secret that the other box never had
+		} else {
+			w.setTarget(t)
+		}
+	}
+	var reserved int64
+	for id, t := range targets {
+		if !t.shouldRun() {
+			continue
+		}
+		if reserved += int64(t.MemoryMiB) << 20; h.workers[id] == nil && ctx.Err() == nil {
+			h.startWorker(ctx, workers, t)
+		}
+	}
+	h.cfg.Machine.ReserveMemory(reserved)
+}
+
+// startWorker must be called with h.mu held.
+func (h *Host) startWorker(ctx context.Context, workers *sync.WaitGroup, t target) {
+	id := t.Service.ID
+	if h.logs[id] == nil {
+		h.logs[id] = &logBuffer{}
+	}
+	w := newWorker(ctx, &h.cfg, t, h.logs[id])
+	h.workers[id] = w
+	workers.Go(func() {
+		w.run()
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		delete(h.workers, id)
+		sleep.Wake(h.wake) // the service may have been started again meanwhile
+	})
+}
+
+// unsavedRetention is how long a box keeps the disk of a run that could not save its last changes,
+// after it has stopped hosting the service.
+const unsavedRetention = 30 * 24 * time.Hour
+
+func (h *Host) removeUnusedDisks(targets map[ident.ShardID]target) {
+	disks, _ := h.cfg.Machine.Runtime.Disks() // the next call tries again
+	for name := range disks {
+		id, isData := parseDiskName(name)
+		run := h.cfg.runFile(id)
+		if _, ok := targets[id]; ok || h.worker(id) != nil || isData && time.Since(run.LastUsed()) < unsavedRetention {
+			continue
+		}
+		err := h.cfg.Machine.Runtime.RemoveDisk(name)
+		if err == nil && isData {
+			err = run.End("", false)
+		}
+		if err != nil {
+			h.cfg.Logger.Warn("cannot delete the disk of a service", "disk", name, "err", err)
+		}
+	}
+}

@@ -1,0 +1,110 @@
+package hosting
+
+import (
+	"context"
+	"errors"
+	"os"
+	"sync"
+	"time"
+
+	"redhen/appliance/feature/services/objects"
+	"redhen/appliance/feature/services/snapshot"
+	"redhen/provision/sleep"
+)
+
+const (
+	housekeepingInterval = 5 * time.Minute
+	pruneInterval        = 6 * time.Hour
+	// minFreeBytes is the free space below which a program's disk counts as full.
+	minFreeBytes = 1 << 20
+)
+
+// isHistoryTaken reports whether a snapshot has failed because another run continues the history.
+func isHistoryTaken(err error) bool {
+	return errors.Is(err, snapshot.ErrConflict) || errors.Is(err, objects.ErrFenced)
+}
+
+// saveUntilExit saves snapshots while the program runs, and returns why it has ended. It kills a
+// program whose data can never be saved.
+func (e *execution) saveUntilExit(stop, held context.Context) error {
+	kill, killNow := context.WithCancelCause(held)
+	defer killNow(nil)
+	running, markEnded := context.WithCancel(held)
+	var background sync.WaitGroup
+	background.Go(func() { killNow(e.keepSaving(running, held)) })
+	background.Go(func() { e.keepHouse(running) })
+	err := e.awaitExit(stop, kill)
+	markEnded()
+	background.Wait()
+	if cause := context.Cause(kill); isHistoryTaken(cause) {
+		return cause
+	}
+	return err
+}
+
+// keepSaving saves snapshots until running is done. An upload in progress continues until saving is
+// done. It returns an error if another run has continued the history.
+func (e *execution) keepSaving(running, saving context.Context) error {
+	pauser := &snapshot.Pauser{Freeze: func(context.Context) error { return e.program.Freeze() }, Thaw: e.program.Thaw}
+	delay := snapshot.NextInterval(snapshot.Result{})
+	for sleep.For(running, delay) == nil {
+		start := time.Now()
+		result, err := e.save(saving, pauser)
+		if isHistoryTaken(err) {
+			return err
+		}
+		delay = max(time.Second, snapshot.NextInterval(result)-time.Since(start))
+	}
+	return nil
+}
+
+// saveLast saves the changes of a program that has ended. A box that no longer hosts the service has
+// no later chance, so it keeps the lease and tries again until it shuts down or hosts it again.
+func (e *execution) saveLast(ctx context.Context) {
+	for ; ; wait(ctx, snapshot.NextInterval(snapshot.Result{}), e.shutdown.Done()) {
+		_, err := e.save(ctx, nil)
+		if err == nil || isHistoryTaken(err) || !e.isUnwanted.Load() || ctx.Err() != nil || e.shutdown.Err() != nil {
+			return
+		}
+		e.update(func() { e.status.setProblem(StateBlocked, err, ProblemNotSaved) })
+	}
+}
+
+// save stores one snapshot and updates the status. pauser is nil if the program has ended.
+func (e *execution) save(ctx context.Context, pauser *snapshot.Pauser) (snapshot.Result, error) {
+	start := time.Now()
+	result, err := e.copy.replica.Save(ctx, e.fenced, pauser, e.copy.label(e.target))
+	if err != nil { // unsavedRetention begins now; if this fails, it began with the run
+		_ = os.Chtimes(string(e.cfg.runFile(e.id)), time.Time{}, time.Now())
+	}
+	usage, usageErr := e.copy.data.Usage()
+	e.update(func() {
+		if err != nil && !e.isUnsaved {
+			e.log.Warn("cannot save the data of the service", "err", err)
+			e.output.note("cannot save the data: %v", err)
+		}
+		e.status.UsedBytes, e.status.IsDiskFull = usage.UsedBytes, usageErr == nil && usage.FreeBytes < minFreeBytes
+		if e.isUnsaved = err != nil; e.isUnsaved {
+			e.status.SaveProblem = problemOf(err, ProblemNotSaved)
+		} else {
+			e.savedAt, e.status.SaveProblem = start, ""
+		}
+	})
+	return result, err
+}
+
+// keepHouse does the work that the box with the lease does besides saving, until ctx is done.
+func (e *execution) keepHouse(ctx context.Context) {
+	var lastPrune time.Time
+	for delay := time.Minute; sleep.For(ctx, delay) == nil; delay = housekeepingInterval {
+		outside := e.program.BytesOutsideVolumes()
+		e.update(func() { e.status.BytesOutsideVolumes = outside })
+		err := e.copy.replica.WriteBase(ctx, e.fenced)
+		if time.Since(lastPrune) > pruneInterval {
+			lastPrune, err = time.Now(), errors.Join(err, snapshot.Prune(ctx, e.fenced, time.Now()))
+		}
+		if err != nil && ctx.Err() == nil {
+			e.log.Debug("cannot shorten the history of the service", "err", err)
+		}
+	}
+}

@@ -1,0 +1,176 @@
+package hosting
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"redhen/appliance/feature/services/service"
+	"redhen/appliance/feature/services/objects"
+	"redhen/appliance/feature/services/supervisor"
+	"redhen/board/container"
+	"redhen/provision/ident"
+)
+
+// State is what a box does for a hosted service.
+type State string
+
+// The states of a box.
+const (
+	StateNotAllowed State = "not-allowed" // its keeper has not answered; Problem may say that it could not host
+	StateDeclined   State = "declined"    // its keeper has declined or withdrawn; Problem as for StateNotAllowed
+	StateBlocked    State = "blocked"     // it has consent, but cannot host because of Problem
+	StateStopped    State = "stopped"     // a manager has stopped the service
+	StatePreparing  State = "preparing"   // it is unpacking the image or restoring the data
+	StateReady      State = "ready"       // it can take over
+	StateStarting   State = "starting"    // it holds the lease, and the program does not accept connections
+	StateRunning    State = "running"     // the program's port accepted a connection at the last check
+	StateFailed     State = "failed"      // the program has ended because of Problem, and will be started again
+)
+
+// Problem is a reason why a box cannot host a service, or why a program has ended or is not saved.
+type Problem string
+
+// The problems.
+const (
+	ProblemUnsupported      Problem = "unsupported"       // the box has no container runtime, because it is not flashed
+	ProblemIsolation        Problem = "isolation"         // a part of the isolation cannot be set up
+	ProblemHidden           Problem = "hidden"            // the keeper has turned the service off on this box
+	ProblemArchitecture     Problem = "architecture"      // there is no image for the box's processor
+	ProblemDataArchitecture Problem = "data-architecture" // the data comes from another kind of processor
+	ProblemMemory           Problem = "memory"            // the box has too little memory
+	ProblemTooMany          Problem = "too-many"          // the box hosts MaxServices
+	ProblemBoxDiskFull      Problem = "box-disk-full"     // the box has no room for the working copy or a snapshot
+	ProblemVolumeFull       Problem = "volume-full"       // the data does not fit the service's disk size
+	ProblemRestore          Problem = "restore"           // the image or a snapshot cannot be read
+	ProblemSettings         Problem = "settings"          // the secrets or the public name cannot be read
+
+	ProblemCannotStart Problem = "cannot-start" // for example, the executable or the user is missing
+	ProblemExited      Problem = "exited"
+	ProblemOutOfMemory Problem = "out-of-memory"
+	ProblemHung        Problem = "hung"
+
+	ProblemQuota    Problem = "quota"     // the circle has no room for snapshots
+	ProblemNotSaved Problem = "not-saved" // snapshots fail for another reason, such as unreachable houses
+)
+
+// Error returns the code of the problem.
+func (p Problem) Error() string { return string(p) }
+
+// problemOf returns the problem that an error stands for, or fallback.
+func problemOf(err error, fallback Problem) Problem {
+	if exit, ok := errors.AsType[*container.ExitError](err); ok && exit.IsOutOfMemory {
+		return ProblemOutOfMemory
+	}
+	for _, c := range []struct {
+		problem Problem
+		causes  []error
+	}{
+		{ProblemUnsupported, []error{container.ErrUnsupported}},
+		{ProblemBoxDiskFull, []error{container.ErrBoxDiskFull}},
+		{ProblemVolumeFull, []error{container.ErrDiskFull}},
+		{ProblemIsolation, []error{container.ErrNoIsolation, container.ErrNoLimits, container.ErrNoFirewall, container.ErrNoDisk}},
+		{ProblemCannotStart, []error{container.ErrCannotStart, container.ErrUnknownUser}},
+		{ProblemHung, []error{supervisor.ErrHung}},
+		{ProblemQuota, []error{objects.ErrFull}},
+	} {
+		if slices.ContainsFunc(c.causes, func(cause error) bool { return errors.Is(err, cause) }) {
+			return c.problem
+		}
+	}
+	if p, ok := errors.AsType[Problem](err); ok {
+		return p
+	}
+	if errors.Is(err, syscall.ENOSPC) && fallback == ProblemNotSaved { // the spool is on the box's disk
+		return ProblemBoxDiskFull
+	} else if errors.Is(err, syscall.ENOSPC) {
+		return ProblemVolumeFull
+	}
+	return fallback
+}
+
+// BoxStatus describes a hosted service at one box.
+type BoxStatus struct {
+	Box     ident.BoxID `json:"box"`
+	State   State       `json:"state"`
+	Problem Problem     `json:"problem,omitempty"`
+	Detail  string      `json:"detail,omitempty"` // the technical cause of Problem, in English
+
+	Architecture  string `json:"architecture"`
+	FreeMemoryMiB int    `json:"free_memory_mib"` // the most that this service could get
+	// Allowed holds the limits under which the program runs at this box. NeedsConsent says that the
+	// managers ask for higher ones.
+	Allowed      Limits `json:"allowed,omitzero"`
+	NeedsConsent bool   `json:"needs_consent,omitempty"`
+
+	// The remaining fields are set while the box runs the program, or cannot save its last changes.
+
+	// SavedAgo is the age of the newest state of the volumes that the circle is known to have.
+	SavedAgo    time.Duration `json:"saved_ago,omitempty"`
+	SaveProblem Problem       `json:"save_problem,omitempty"` // why the last snapshot failed
+	UsedBytes   int64         `json:"used_bytes,omitempty"`
+	IsDiskFull  bool          `json:"disk_full,omitempty"`
+	// BytesOutsideVolumes is the size of what the program has written outside its volumes. It is lost
+	// when the program stops.
+	BytesOutsideVolumes int64 `json:"bytes_outside_volumes,omitempty"`
+}
+
+func (s *BoxStatus) setProblem(state State, err error, fallback Problem) {
+	s.State, s.Problem, s.Detail = state, problemOf(err, fallback), strings.ToValidUTF8(fmt.Sprintf("%.300s", err), "?")
+}
+
+// Statuses returns the status of a service at each box that answers in time, this box first. For a
+// service that does not exist yet, it tells which boxes could host one.
+func (h *Host) Statuses(ctx context.Context, id ident.ShardID) []BoxStatus {
+	return askAll(ctx, h, statusCall, id, h.localStatus)
+}
+
+// LocalStatus returns the status of a service at this box.
+func (h *Host) LocalStatus(id ident.ShardID) (BoxStatus, error) {
+	return h.localStatus(context.Background(), id)
+}
+
+func (h *Host) localStatus(_ context.Context, id ident.ShardID) (BoxStatus, error) {
+	targets, freeMiB, err := h.targets()
+	t, isAllowed := targets[id]
+	status := BoxStatus{State: StatePreparing}
+	switch w := h.worker(id); {
+	case !isAllowed:
+		services, _ := h.cfg.Registry.List() // targets has returned the same error
+		if i := slices.IndexFunc(services, func(s service.Service) bool { return s.ID == id && s.IsHosted() }); i >= 0 {
+			t.Service, t.MemoryMiB = services[i], services[i].Program.MemoryMiB
+		}
+		status = BoxStatus{State: StateNotAllowed, Problem: h.obstacle(t.Service, t.MemoryMiB, freeMiB)}
+		if slices.Contains(h.currentConsents(), consent{Service: id, Keeper: h.cfg.Keeper(), IsDeclined: true}) {
+			status.State = StateDeclined
+		}
+	case t.problem != "":
+		status = BoxStatus{State: StateBlocked, Problem: t.problem}
+	case w != nil:
+		status = w.currentStatus()
+	case t.Service.Program.IsStopped:
+		status.State = StateStopped
+	}
+	if isAllowed {
+		status.Allowed, status.NeedsConsent = t.Limits, t.Limits != LimitsOf(t.Service)
+	}
+	if isAllowed && t.problem == "" {
+		freeMiB += t.MemoryMiB
+	}
+	if status.Problem == ProblemIsolation && status.Detail == "" {
+		status.Detail = cmp.Or(h.cfg.Machine.Runtime.Check(), error(ProblemIsolation)).Error()
+	}
+	status.Box, status.Architecture, status.FreeMemoryMiB = h.cfg.Box, h.cfg.Machine.Architecture, freeMiB
+	return status, err
+}
+
+func (h *Host) worker(id ident.ShardID) *worker {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.workers[id]
+}

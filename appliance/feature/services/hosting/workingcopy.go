@@ -1,0 +1,195 @@
+package hosting
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/fxamacker/cbor/v2"
+
+	"redhen/appliance/feature/services/image"
+	"redhen/appliance/feature/services/objects"
+	"redhen/appliance/feature/services/snapshot"
+	"redhen/provision/atomicfile"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// A service has two disks, so that an update leaves the data in place. Their names are the service's
+// ID with these suffixes.
+const dataDiskSuffix, imageDiskSuffix = "-data", "-image"
+
+func parseDiskName(name string) (_ ident.ShardID, isData bool) {
+	text, _, _ := strings.Cut(name, "-")
+	id, _ := ident.ParseShardID(text) // no service has the ID of an unknown disk
+	return id, strings.HasSuffix(name, dataDiskSuffix)
+}
+
+// diskSize returns the size of a disk with room for the given content and for ext4's own data.
+func diskSize(content int64) int64 { return (content + content/16 + 48<<20) &^ (1<<20 - 1) }
+
+func (t target) dataDiskSize() int64 { return diskSize(int64(t.DiskMiB) << 20) }
+
+// workingCopy holds the unpacked image and the volumes of a service on this box.
+type workingCopy struct {
+	cfg   *Config
+	id    ident.ShardID
+	store objects.Store
+
+	data, image Disk // nil until they are opened
+	dataSize    int64
+	replica     *snapshot.Replica
+	digest      string // of the unpacked image
+	platform    image.Platform
+}
+
+// label returns what a snapshot records about the program that wrote it.
+func (c *workingCopy) label(t target) snapshot.Label {
+	return snapshot.Label{Settings: t.encodeProgram(), Architecture: c.cfg.Machine.Architecture}
+}
+
+func (t target) encodeProgram() []byte {
+	settings, _ := cbor.Marshal(t.Service.Program) // a Program has no types that could fail
+	return settings
+}
+
+func (t target) isSameAs(other target) bool {
+	return t.Limits == other.Limits && bytes.Equal(t.encodeProgram(), other.encodeProgram())
+}
+
+// DecodeLabel returns the settings under which a snapshot was saved.
+func DecodeLabel(label snapshot.Label) (p circlestate.Program, _ error) {
+	err := cbor.Unmarshal(label.Settings, &p)
+	return p, err
+}
+
+// prepare unpacks the image and restores the newest snapshot, unless a request to go back is
+// pending. It is cheap if nothing has changed.
+func (c *workingCopy) prepare(ctx context.Context, t target) error {
+	source, isGoingBack, err := c.source(ctx, t)
+	if err != nil {
+		return err
+	}
+	if arch := source.Label.Architecture; arch != "" && arch != c.cfg.Machine.Architecture && !t.Service.Program.CanCrossArchitectures {
+		return ProblemDataArchitecture
+	}
+	if err := c.openData(t); err != nil {
+		return err
+	}
+	if err := c.unpackImage(ctx, t.Service.Program.Image); err != nil || isGoingBack {
+		return err
+	}
+	return c.replica.CatchUp(ctx)
+}
+
+// source returns the snapshot from which the program continues.
+func (c *workingCopy) source(ctx context.Context, t target) (_ snapshot.Info, isGoingBack bool, _ error) {
+	request := t.Service.Program.GoBack
+	head, err := snapshot.Head(ctx, c.store)
+	saved, _ := DecodeLabel(head.Label) // an unreadable label names no request
+	if request.RequestID == "" || request.RequestID == saved.GoBack.RequestID || err != nil && !errors.Is(err, snapshot.ErrDamaged) {
+		return head, false, err
+	}
+	earlier, err := snapshot.Lookup(ctx, c.store, request.Snapshot)
+	return earlier, true, err
+}
+
+// openData opens the data disk. It replaces a disk of another size, but not while that disk may hold
+// unsaved changes of a run.
+func (c *workingCopy) openData(t target) error {
+	size := t.dataDiskSize()
+	if c.dataSize == size {
+		return nil
+	}
+	disks, err := c.cfg.Machine.Runtime.Disks()
+	if old := disks[c.id.String()+dataDiskSuffix]; old != 0 && (c.replica == nil || c.replica.IsDirty()) {
+		size = old
+	}
+	if err != nil || c.dataSize == size {
+		return err
+	}
+	if err := cmp.Or(c.closeData(), os.MkdirAll(c.cfg.servicesDir(), 0o700)); err != nil {
+		return err
+	}
+	disk, err := c.cfg.Machine.Runtime.OpenDisk(c.id.String()+dataDiskSuffix, size)
+	if err != nil {
+		return err
+	}
+	c.data, c.dataSize = disk, size
+	c.replica = snapshot.Open(c.store, snapshot.Dir{Path: c.volumesDir(), IDOffset: disk.IDOffset(), SpoolDir: c.cfg.servicesDir(), Sync: disk.Sync})
+	return c.openData(t) // now the replica can tell whether the old size must stay
+}
+
+func (c *workingCopy) volumesDir() string { return filepath.Join(c.data.Path(), "volumes") }
+func (c *workingCopy) rootFS() string     { return filepath.Join(c.image.Path(), "rootfs") }
+
+// VolumeDirName returns the name under which snapshots and downloads hold the volume at a path of the
+// container. The names are flat, so no path leads through a link that a program has made.
+func VolumeDirName(path string) string {
+	return strings.NewReplacer("%", "%25", "_", "%5F", "/", "_").Replace(strings.TrimPrefix(path, "/"))
+}
+
+// unpackImage makes the image disk hold an image. A file on that disk names the image once it is
+// complete, so that a restart of the box need not unpack it again.
+func (c *workingCopy) unpackImage(ctx context.Context, digest string) error {
+	if c.digest == digest {
+		return nil
+	}
+	info, err := image.Load(ctx, c.store, digest)
+	platform, ok := info.Platforms[c.cfg.Machine.Architecture]
+	if err != nil || !ok {
+		return cmp.Or(err, error(ProblemArchitecture))
+	}
+	const bytesPerInode = 8 << 10
+	if err := c.closeImage(); err != nil {
+		return err
+	}
+	disk, err := c.cfg.Machine.Runtime.OpenDisk(c.id.String()+imageDiskSuffix, diskSize(max(platform.UnpackedBytes, platform.Files*bytesPerInode)))
+	if err != nil {
+		return err
+	}
+	c.image = disk
+	marker, want := filepath.Join(c.image.Path(), "image"), fmt.Sprintf("%s %s %d", digest, c.cfg.Machine.Architecture, c.data.IDOffset())
+	if have, _ := atomicfile.Read(marker, 256); string(have) != want {
+		if err := cmp.Or(atomicfile.Remove(marker), os.RemoveAll(c.rootFS())); err != nil {
+			return err
+		}
+		if err := image.Unpack(ctx, c.store, digest, c.cfg.Machine.Architecture, c.rootFS(), c.data.IDOffset()); err != nil {
+			return err
+		}
+		if err := c.image.Sync(); err != nil {
+			return err
+		}
+		if err := atomicfile.Replace(marker, []byte(want)); err != nil {
+			return err
+		}
+	}
+	c.digest, c.platform = digest, platform
+	return nil
+}
+
+func (c *workingCopy) closeData() error {
+	if c.data != nil {
+		c.replica.Close()
+		if err := c.data.Close(); err != nil {
+			return err
+		}
+	}
+	c.data, c.dataSize, c.replica, c.digest = nil, 0, nil, "" // the next disk may have other IDs
+	return nil
+}
+
+func (c *workingCopy) closeImage() error {
+	if c.digest = ""; c.image != nil {
+		if err := c.image.Close(); err != nil {
+			return err
+		}
+	}
+	c.image = nil
+	return nil
+}

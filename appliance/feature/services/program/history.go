@@ -1,0 +1,196 @@
+package program
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"io"
+	"io/fs"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"redhen/appliance/feature/services/service"
+	"redhen/appliance/feature/services/hosting"
+	"redhen/appliance/feature/services/image"
+	"redhen/appliance/feature/services/objects"
+	"redhen/appliance/feature/services/snapshot"
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+	"redhen/provision/sleep"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+const (
+	// mergedPrefix begins the ID of data that a merge has set aside.
+	mergedPrefix  = "merged/"
+	pruneInterval = 6 * time.Hour
+)
+
+// History lists the snapshots of a service, newest first, and then the data that merges have set
+// aside. Unless wantsAll is set, it lists a selection that is denser for recent times.
+func (m *Manager) History(ctx context.Context, user ident.AccountID, name string, wantsAll bool) ([]service.Snapshot, error) {
+	s, err := m.lookup(user, name)
+	if err != nil {
+		return nil, err
+	}
+	history, err := snapshot.History(ctx, m.store(s))
+	if err != nil {
+		return nil, err
+	} else if !wantsAll {
+		history = snapshot.Thin(history)
+	}
+	list := []service.Snapshot{}
+	for i, info := range history {
+		list = append(list, describeSnapshot(info))
+		list[i].IsLastOfSettings = i > 0 && !info.IsSetAside && string(info.Label.Settings) != string(history[i-1].Label.Settings)
+	}
+	merged, err := service.ListSetAsideData(ctx, m.cfg.Space(s.ID))
+	for _, data := range merged {
+		if head, err := snapshot.Head(ctx, data.Store); err == nil && head.Seq > 0 {
+			entry := describeSnapshot(head)
+			entry.ID, entry.IsSetAside, entry.CanGoBack = mergedPrefix+data.Name, true, false
+			list = append(list, entry)
+		}
+	}
+	return list, err
+}
+
+func describeSnapshot(info snapshot.Info) service.Snapshot {
+	p, err := hosting.DecodeLabel(info.Label)
+	return service.Snapshot{ID: strconv.FormatUint(info.Seq, 10), Time: info.Time, Image: p.ImageName, IsSetAside: info.IsSetAside, CanGoBack: err == nil}
+}
+
+// find returns the snapshot with an ID, or the newest for an empty ID.
+func find(ctx context.Context, store objects.Store, id string) (snapshot.Info, error) {
+	if id == "" {
+		return snapshot.Head(ctx, store)
+	}
+	seq, _ := strconv.ParseUint(strings.TrimSpace(id), 10, 64) // no snapshot has the number zero
+	return snapshot.Lookup(ctx, store, seq)
+}
+
+func explainSnapshotError(err error) error {
+	switch {
+	case errors.Is(err, snapshot.ErrNotFound):
+		return i18n.Refusal("snapshot-unknown", "program.error.snapshot")
+	case errors.Is(err, snapshot.ErrDamaged), errors.Is(err, fs.ErrNotExist):
+		return i18n.Conflict("snapshot-damaged", "program.error.snapshot-damaged")
+	case errors.Is(err, syscall.ENOSPC):
+		return service.ErrNoRoom
+	}
+	return err
+}
+
+// GoBack returns a service to the image and the settings of a snapshot, and asks the next box that
+// runs it to restore that snapshot's data. The later snapshots stay in the history.
+func (m *Manager) GoBack(ctx context.Context, user ident.AccountID, name, id string) (service.Snapshot, error) {
+	s, err := m.lookup(user, name)
+	if err != nil {
+		return service.Snapshot{}, err
+	}
+	info, err := find(ctx, m.store(s), cmp.Or(id, "0"))
+	if err != nil {
+		return service.Snapshot{}, explainSnapshotError(err)
+	}
+	saved, err := hosting.DecodeLabel(info.Label)
+	if err != nil {
+		return service.Snapshot{}, explainSnapshotError(snapshot.ErrDamaged)
+	}
+	if _, err := image.Load(ctx, m.store(s), saved.Image); err != nil {
+		return service.Snapshot{}, explainSnapshotError(err)
+	}
+	saved.GoBack = circlestate.GoBack{Snapshot: info.Seq, RequestID: rand.Text()}
+	err = m.cfg.Services.SetProgram(ctx, user, name, func(p *circlestate.Program) error {
+		saved.IsStopped = p.IsStopped
+		*p = saved
+		return nil
+	}, nil)
+	if err == nil {
+		m.logEvent(ctx, "program-went-back", user, map[string]string{"service": name, "image": saved.ImageName})
+	}
+	return describeSnapshot(info), err
+}
+
+// OpenData returns a snapshot as a tar archive with one folder for each volume, and the snapshot's
+// time. The caller must close the archive.
+func (m *Manager) OpenData(ctx context.Context, user ident.AccountID, name, id string) (io.ReadCloser, time.Time, error) {
+	s, err := m.lookup(user, name)
+	if err != nil {
+		return nil, time.Time{}, err
+	}
+	store, id := m.storeOf(ctx, s, id)
+	info, err := find(ctx, store, id)
+	if err != nil {
+		return nil, time.Time{}, explainSnapshotError(err)
+	} else if !m.cfg.HasRoom(int64(s.Program.DiskMiB) << 20) { // WriteTar collects the snapshot in a file
+		return nil, time.Time{}, service.ErrNoRoom
+	}
+	end, err := m.beginTransfer(user)
+	if err != nil {
+		return nil, time.Time{}, err
+	}
+	r, w := io.Pipe()
+	go func() {
+		err := snapshot.WriteTar(ctx, store, info.Seq, m.cfg.TempDir, w)
+		end()
+		w.CloseWithError(err)
+	}()
+	archive := bufio.NewReader(r)
+	if _, err := archive.Peek(1); err != nil { // WriteTar reads the whole snapshot before it writes
+		return nil, time.Time{}, explainSnapshotError(err)
+	}
+	return struct {
+		io.Reader
+		io.Closer
+	}{archive, r}, info.Time, nil
+}
+
+func (m *Manager) store(s service.Service) objects.Store { return service.Objects(m.cfg.Space(s.ID)) }
+
+// storeOf returns the store that has the named snapshot, and the snapshot's name in that store.
+func (m *Manager) storeOf(ctx context.Context, s service.Service, id string) (objects.Store, string) {
+	merged, _ := service.ListSetAsideData(ctx, m.cfg.Space(s.ID)) // after an error, the snapshot is not found
+	for _, data := range merged {
+		if id == mergedPrefix+data.Name {
+			return data.Store, ""
+		}
+	}
+	return m.store(s), id
+}
+
+// PruneImages runs until ctx is done. At the circle's leader, it deletes the images that neither a
+// service nor its snapshots need, such as those of failed installations.
+func (m *Manager) PruneImages(ctx context.Context, isLeader func(context.Context) bool) error {
+	for delay := 10 * time.Minute; sleep.For(ctx, delay) == nil; delay = pruneInterval {
+		services, _ := m.cfg.Services.List() // without a circle there are no services
+		for _, s := range services {
+			if !s.DeletedAt.IsZero() || !isLeader(ctx) {
+				continue
+			}
+			if err := m.pruneImagesOf(ctx, s); err != nil {
+				m.cfg.Logger.Debug("cannot delete unused images", "service", s.Name, "err", err)
+			}
+		}
+	}
+	return nil
+}
+
+func (m *Manager) pruneImagesOf(ctx context.Context, s service.Service) error {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute) // the barrier waits for unreachable houses
+	defer cancel()
+	store, keep := m.store(s), []string{cmp.Or(s.Program, &circlestate.Program{}).Image}
+	barrierErr := store.Barrier(ctx)
+	history, err := snapshot.History(ctx, store)
+	if err = cmp.Or(barrierErr, err); err != nil {
+		return err
+	}
+	for _, label := range snapshot.Labels(history) {
+		p, _ := hosting.DecodeLabel(label) // nobody can go back to an unreadable label
+		keep = append(keep, p.Image)
+	}
+	return image.Prune(ctx, store, keep)
+}

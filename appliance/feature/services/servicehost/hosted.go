@@ -1,0 +1,42 @@
+package servicehost
+
+import (
+	"context"
+	"net"
+
+	"redhen/appliance/feature/services/hosting"
+	"redhen/appliance/feature/services/lease"
+	"redhen/appliance/feature/services/objects"
+	"redhen/appliance/feature/services/tunnel"
+)
+
+// Attach registers this box as a runner of a hosted service. Such a runner needs no token, so it
+// depends on no account.
+func (h *Host) Attach(p hosting.Attachment) hosting.Runner {
+	id := p.Service().ID
+	runner := &connectedRunner{
+		service: id, agent: h.newAgent(id, "box-"+string(h.box), objects.Author), program: programTransport(p.Dial), isUnsaved: p.IsUnsaved,
+	}
+	return hostedRunner{h, runner, p, h.register(runner)}
+}
+
+// hostedRunner implements [hosting.Runner].
+type hostedRunner struct {
+	host       *Host
+	runner     *connectedRunner
+	attachment hosting.Attachment
+	unregister func()
+}
+
+func (r hostedRunner) Call(ctx context.Context, req lease.Request) (tunnel.Reply, error) {
+	s := r.attachment.Service()
+	return r.host.handleLeaseRequest(ctx, r.runner, s.Site, s.EditorIDs[0], req)
+}
+
+func (r hostedRunner) ETag(runID string) string { return r.runner.agent.ETag(runID) }
+
+func (r hostedRunner) ServeS3(ctx context.Context, l net.Listener) error {
+	return r.host.cfg.Serve(ctx, l, r.host.s3Handler(r.runner))
+}
+
+func (r hostedRunner) Close() { r.unregister() }

@@ -1,0 +1,259 @@
+//go:build long
+
+package servicehost_test
+
+import (
+	"context"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/services/hosting"
+	"redhen/appliance/feature/services/hosting/hostingtest"
+	"redhen/appliance/feature/buckets/s3/s3test"
+	"redhen/appliance/health/status"
+	"redhen/board/container"
+	"redhen/provision/ident"
+	"redhen/provision/statedir"
+	"redhen/provision/testtier/testkit"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// faultyProgram is [hostingtest.Files] with faults that a test can cause.
+type faultyProgram struct {
+	last       atomic.Pointer[programRun]
+	isCrashing atomic.Bool // every start fails
+	isLagging  atomic.Bool // the boxes do not pass changes of the record to their workers
+}
+
+type programRun struct {
+	spec container.Spec
+	dial func(port int) (net.Conn, error)
+	// stopServing makes the program exit, or else hang. A hung program takes ten seconds to exit, and
+	// then writes the file "last".
+	stopServing context.CancelFunc
+}
+
+func (p *faultyProgram) run(ctx context.Context, spec container.Spec, l net.Listener, dial func(int) (net.Conn, error)) error {
+	serving, stopServing := context.WithCancel(ctx)
+	defer stopServing()
+	if p.last.Store(&programRun{spec, dial, stopServing}); p.isCrashing.Load() {
+		return &container.ExitError{Code: 1}
+	}
+	if err := hostingtest.Files(serving, spec, l, dial); err != nil || ctx.Err() != nil || p.isCrashing.Load() {
+		return err
+	}
+	<-ctx.Done()
+	time.Sleep(10 * time.Second)
+	return os.WriteFile(filepath.Join(spec.Volumes["/data"], "last"), []byte("words"), 0o644)
+}
+
+// slowRuntime lets a box lag, and lets each command take a second.
+type slowRuntime struct {
+	*hostingtest.Runtime
+	program *faultyProgram
+}
+
+func (r slowRuntime) Check() error {
+	for r.program.isLagging.Load() {
+		time.Sleep(time.Second)
+	}
+	return nil
+}
+
+func (r slowRuntime) Start(d hosting.Disk, n hosting.Network, spec container.Spec) (hosting.Container, error) {
+	c, err := r.Runtime.Start(d, n, spec)
+	return slowContainer{c}, err
+}
+
+type slowContainer struct{ hosting.Container }
+
+func (c slowContainer) Exec(ctx context.Context, args []string, stdin io.Reader, output io.Writer) (int, error) {
+	time.Sleep(time.Second)
+	return c.Container.Exec(ctx, args, stdin, output)
+}
+
+// callBucket sends an S3 request as the running program would.
+func (e hostedEnv) callBucket(method, body string) (code int, text string) {
+	run, env := e.program.last.Load(), map[string]string{}
+	for _, variable := range run.spec.Env {
+		name, value, _ := strings.Cut(variable, "=")
+		env[name] = value
+	}
+	req, err := http.NewRequest(method, env["AWS_ENDPOINT_URL"]+"/"+env["REDHEN_BUCKET"]+"/media", strings.NewReader(body))
+	e.must(err)
+	s3test.Sign(req, env["AWS_ACCESS_KEY_ID"], env["AWS_SECRET_ACCESS_KEY"])
+	dial := func(context.Context, string, string) (net.Conn, error) { return run.dial(9000) }
+	resp, err := (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(req)
+	e.must(err)
+	defer resp.Body.Close()
+	return resp.StatusCode, string(testkit.Value(io.ReadAll(resp.Body)))
+}
+
+func TestHosted_ConsentEndsWithANewKeeper(t *testing.T) {
+	withHostedService(t, 2, func(t *testing.T, e hostedEnv) {
+		e.consent(e.oak)
+		e.write(e.oak, "post", "under Ada")
+		e.oak.AddAccount("zoe")
+		e.oak.LoggedInBrowser("zoe")
+		zoe, handover := testkit.Value(e.oak.Circle().Account("zoe")).ID, e.oak.HandoverManager()
+		testkit.Value(handover.OfferBox(t.Context(), e.ada, e.oak.ID(), zoe, appliancetest.PasswordFor("ada")))
+		testkit.Value(handover.Sign(t.Context(), zoe, testkit.Value(handover.State()).PendingTransfers[0].ID, appliancetest.PasswordFor("zoe")))
+		e.await(e.oak, hosting.StateNotAllowed, "")
+		time.Sleep(5 * time.Second)
+		if disks, _ := e.runtime(e.oak).Disks(); len(disks) != 0 || e.runtime(e.oak).Running() != 0 {
+			t.Fatalf("the program still runs, or has the disks %v", disks)
+		}
+		e.consent(e.oak)
+		e.expect(e.oak, "post", "under Ada")
+	})
+}
+
+func TestHosted_SavesNothingWithoutTheLease(t *testing.T) {
+	withHostedService(t, 2, func(t *testing.T, e hostedEnv) {
+		e.consent(e.oak)
+		time.Sleep(12 * time.Second)
+		before := len(e.history(e.oak))
+		runFile := filepath.Join(e.oak.StateDir, statedir.ServicesDir, e.service.String()+".run")
+		e.must(os.Chtimes(runFile, time.Time{}, time.Now().AddDate(0, -2, 0))) // the run began two months ago
+		e.write(e.oak, "post", "too late")
+		taken := raftnode.ObjectWrite{Put: &catalog.Object{Name: catalog.LeaseName, ETag: "another.run"}}
+		testkit.Value(e.oak.RaftNode().Space(e.service).WriteObjects(t.Context(), "", taken))
+		e.must(e.oak.ProgramHost().Withdraw(e.service)) // saves before a renewal notices the loss
+		time.Sleep(10 * time.Second)
+		if n := len(e.history(e.oak)); n != before {
+			t.Errorf("the history has grown from %d to %d snapshots", before, n)
+		}
+		e.consent(e.oak)
+		e.expect(e.oak, "post", "too late") // the box has kept its disk
+	})
+}
+
+func TestHosted_StaysBlockedUntilItCanWriteTheRunFile(t *testing.T) {
+	withHostedService(t, 2, func(t *testing.T, e hostedEnv) {
+		runFile := filepath.Join(e.oak.StateDir, statedir.ServicesDir, e.service.String()+".run")
+		e.must(os.MkdirAll(filepath.Join(runFile, "obstacle"), 0o700)) // fails the write, even for root
+		e.must(e.tryConsent(e.oak))
+		e.await(e.oak, hosting.StateBlocked, hosting.ProblemBoxDiskFull)
+		for range 200 {
+			time.Sleep(500 * time.Millisecond)
+			if s := e.status(e.oak); s.State != hosting.StateBlocked || s.Problem != hosting.ProblemBoxDiskFull {
+				t.Fatalf("a box that cannot start the program has the status %+v", s)
+			}
+		}
+		e.must(os.RemoveAll(runFile))
+		e.await(e.oak, hosting.StateRunning, "")
+	})
+}
+
+func TestHosted_KeepsTheLeaseWhileTheQuotaIsFull(t *testing.T) {
+	withHostedService(t, 2, func(t *testing.T, e hostedEnv) {
+		e.consent(e.mill, e.oak) // no quota limits Ada on her own box
+		time.Sleep(12 * time.Second)
+		setQuota := func(quotas map[ident.AccountID]int64) {
+			keeper := testkit.Value(e.mill.Circle().Account(e.mill.KeeperLogin)).ID
+			e.must(e.mill.Circle().UpdateBoxSettings(t.Context(), keeper, func(s *circlestate.BoxSettings) { s.AccountQuotas = quotas }))
+		}
+		wantStandby := func(after string, d time.Duration) {
+			t.Helper()
+			for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(time.Second) {
+				if s := e.status(e.oak); s.State != hosting.StateReady {
+					t.Fatalf("after %s, the standby has the status %+v", after, s)
+				}
+			}
+		}
+		setQuota(map[ident.AccountID]int64{e.ada: 1})
+		e.write(e.mill, "post", "only here")
+		e.WaitUntil("a refused snapshot", time.Minute, func() bool { return e.status(e.mill).SaveProblem == hosting.ProblemQuota })
+
+		e.program.isCrashing.Store(true)
+		e.program.last.Load().stopServing()
+		wantStandby("crashes", 90*time.Second)
+		e.program.isCrashing.Store(false)
+		e.await(e.mill, hosting.StateRunning, "")
+
+		e.must(e.mill.ProgramHost().Withdraw(e.service))
+		wantStandby("a withdrawal", time.Minute)
+		e.consent(e.mill)
+		e.must(e.mill.ProgramHost().Withdraw(e.service))
+		if wantStandby("a second withdrawal", hosting.MaxUnsavedTime); !e.hasFault(e.oak, status.CodeServiceUnsaved) {
+			t.Error("the unsaved changes are not reported")
+		}
+		setQuota(nil)
+		e.await(e.oak, hosting.StateRunning, "")
+		e.expect(e.oak, "post", "only here")
+	})
+}
+
+func TestHosted_SavesAHungProgramAndARemovedService(t *testing.T) {
+	withHostedService(t, 2, func(t *testing.T, e hostedEnv) {
+		e.consent(e.oak)
+		time.Sleep(12 * time.Second)
+		before, hung := len(e.history(e.oak)), e.program.last.Load()
+		hung.stopServing()
+		e.WaitUntil("a restart", 3*time.Minute, func() bool { return e.program.last.Load() != hung })
+		if n := len(e.history(e.oak)); n != before+1 {
+			t.Errorf("the history has %d snapshots after the hang, want %d", n, before+1)
+		}
+
+		e.expect(e.oak, "last", "words")
+		e.write(e.oak, "post", "just before the removal")
+		e.must(e.oak.Services().Remove(t.Context(), e.ada, "notes"))
+		if time.Sleep(time.Minute); e.runtime(e.oak).Running() != 0 {
+			t.Error("a removed service runs")
+		}
+		e.must(e.oak.Services().Restore(t.Context(), e.ada, "notes"))
+		e.await(e.oak, hosting.StateRunning, "")
+		e.expect(e.oak, "post", "just before the removal")
+	})
+}
+
+func TestHosted_StartsNoOutdatedImageAndLimitsCommands(t *testing.T) {
+	withHostedService(t, 2, func(t *testing.T, e hostedEnv) {
+		e.consent(e.oak)
+		digest, first := e.importImage("second"), e.program.last.Load()
+		e.program.isLagging.Store(true)
+		e.change(func(p *circlestate.Program) { p.Image = digest })
+		e.program.isCrashing.Store(true)
+		first.stopServing()
+		if time.Sleep(20 * time.Second); e.program.last.Load() != first {
+			t.Errorf("the box has started %v", e.program.last.Load().spec.Args)
+		}
+		e.program.isCrashing.Store(false)
+		e.program.isLagging.Store(false)
+		e.expect(e.oak, "", "[/notes second]")
+
+		var refused atomic.Int64
+		var commands sync.WaitGroup
+		for range hosting.MaxCommands + 1 {
+			commands.Go(func() {
+				if out, _ := e.oak.ProgramHost().Exec(t.Context(), e.service, []string{"ls"}); strings.Contains(out.String(), "too many") {
+					refused.Add(1)
+				}
+			})
+		}
+		if commands.Wait(); refused.Load() != 1 {
+			t.Errorf("%d commands were refused", refused.Load())
+		}
+	})
+}
+
+func TestHosted_IsDownAfterTheLastWithdrawal(t *testing.T) {
+	withHostedService(t, 2, func(t *testing.T, e hostedEnv) {
+		e.consent(e.oak)
+		e.must(e.oak.ProgramHost().Withdraw(e.service))
+		if time.Sleep(time.Minute); !e.hasFault(e.mill, status.CodeServiceDown) {
+			t.Error("the program is not reported as down")
+		}
+	})
+}

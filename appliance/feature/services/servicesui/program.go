@@ -1,0 +1,240 @@
+package servicesui
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"redhen/appliance/feature/services/service"
+	"redhen/appliance/feature/services/settingtext"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+)
+
+const hostingPath = "/hosting"
+
+// ProgramRoutes returns the pages on which managers install and operate hosted services, and on which
+// the keeper allows them to run on this box.
+func (p *Pages) ProgramRoutes() page.Routes {
+	const one = pagePath + "/{service}"
+	return page.Routes{
+		Cards: page.Cards{page.CardsKeeper: hostingCards, page.CardsOther: p.installations.failureCards},
+		Authenticated: map[string]page.Handler{
+			"GET " + installPath:            p.handleInstallPage,
+			"POST " + installPath:           func(q *page.Request) error { return p.handleForm(q, service.Service{}) },
+			"GET " + one + "/settings":      p.withHosted(p.handleSettingsPage),
+			"POST " + one + "/settings":     p.withHosted(p.handleForm),
+			"GET " + one + "/progress":      p.handleProgress,
+			"POST " + one + "/progress":     p.handleCancel,
+			"GET /live" + one + "/progress": p.handleLiveProgress,
+			"GET /live" + one:               p.withHosted(p.handleLiveStatus),
+			"POST " + one + "/stop":         page.WithCommitTimeout(handleStop(true, "program.stopped")),
+			"POST " + one + "/start":        page.WithCommitTimeout(handleStop(false, "program.started")),
+			"GET " + one + "/history":       p.withHosted(handleHistory),
+			"POST " + one + "/history":      page.WithCommitTimeout(page.WithForm(handleGoBack)),
+			"GET " + one + "/data":          handleDownload,
+			"GET " + one + "/log":           handleLog,
+			"GET " + one + "/command":       p.withHosted(func(q *page.Request, _ service.Service) error { return renderCommand(q, q.NewForm(), nil) }),
+			"POST " + one + "/command":      page.WithForm(handleCommand),
+		},
+		BoxKeeper: map[string]page.Handler{
+			"GET " + hostingPath:                 func(q *page.Request) error { return renderHosting(q, q.NewForm()) },
+			"GET " + hostingPath + "/{service}":  func(q *page.Request) error { return renderHosting(q, q.NewForm()) },
+			"POST " + hostingPath + "/{service}": page.WithForm(p.handleAnswer),
+		},
+	}
+}
+
+// withHosted passes fn the hosted service that the path names, if the user manages it.
+func (p *Pages) withHosted(fn func(*page.Request, service.Service) error) page.Handler {
+	return func(q *page.Request) error {
+		s, err := p.Services.Lookup(q.UserSession.Account, q.R.PathValue("service"))
+		if err != nil {
+			return err
+		} else if !s.IsHosted() {
+			return i18n.NewError("program.error.not-hosted")
+		}
+		return fn(q, s)
+	}
+}
+
+// programStatus is the template data for the status of a hosted service.
+type programStatus struct {
+	*service.ProgramOverview
+	Service    string
+	AsksKeeper bool // the user keeps this box, which could host the service
+}
+
+func newProgramStatus(q *page.Request, name string, o *service.ProgramOverview) programStatus {
+	return programStatus{o, name, slices.ContainsFunc(hostingOf(q), func(h service.HostingOverview) bool { return h.Name == name && h.CanBeAllowed() })}
+}
+
+// CanMove reports whether one box runs the program and another could take over.
+func (s programStatus) CanMove() bool {
+	return s.IsRunning && slices.ContainsFunc(s.Boxes, func(b service.BoxOverview) bool { return b.State == "ready" })
+}
+
+// HasFailed reports whether the program runs nowhere because it has failed.
+func (s programStatus) HasFailed() bool {
+	return !s.IsRunning && slices.ContainsFunc(s.Boxes, func(b service.BoxOverview) bool { return b.State == "failed" })
+}
+
+func (p *Pages) handleLiveStatus(q *page.Request, s service.Service) error {
+	return q.ServeLiveFragment("service", "program-status", func() (any, <-chan struct{}, error) {
+		now, err := p.Services.Lookup(q.UserSession.Account, s.Name)
+		if err != nil || !now.IsHosted() {
+			return nil, nil, err
+		}
+		return newProgramStatus(q, s.Name, p.Services.DescribeProgram(q.R.Context(), now)), nil, nil
+	})
+}
+
+func handleStop(isStopped bool, doneKey string) page.Handler {
+	return func(q *page.Request) error {
+		return update(q, q.R.PathValue("service"), service.ProgramSettings{IsStopped: &isStopped}, doneKey)
+	}
+}
+
+// toolBody is the template data of the pages below a hosted service.
+type toolBody struct {
+	Service    string
+	Snapshots  []service.Snapshot
+	Chosen     *service.Snapshot // to which the user is about to go back
+	Outputs    []service.Output
+	FormatTime func(time.Time) string
+}
+
+func renderTool(q *page.Request, template, titleKey string, f *page.Form, body toolBody) error {
+	body.Service, body.FormatTime = q.R.PathValue("service"), q.FormatTime
+	return q.Render(template, page.Page{Title: q.Translate(titleKey), ActiveTab: "more", Form: f, Body: body, IsWide: template != "program-history", ExtraStylesheet: "programs.css"})
+}
+
+func handleHistory(q *page.Request, s service.Service) error {
+	chosen := q.R.URL.Query().Get("snapshot")
+	list, err := page.Do(q, api.ListSnapshots, api.SnapshotListRequest{Service: s.Name, WantsAll: chosen != ""})
+	if err != nil {
+		return err
+	}
+	body := toolBody{Snapshots: list}
+	if i := slices.IndexFunc(list, func(s service.Snapshot) bool { return s.ID == chosen }); i >= 0 {
+		body.Chosen = &list[i]
+	} else if chosen != "" {
+		return i18n.NewError("program.error.snapshot")
+	}
+	return renderTool(q, "program-history", "program.history", nil, body)
+}
+
+func handleGoBack(q *page.Request, f *page.Form) error {
+	name := q.R.PathValue("service")
+	chosen, err := page.Do(q, api.RollBackService, api.SnapshotRequest{Service: name, Snapshot: f.Get("snapshot")})
+	if err != nil {
+		return err
+	}
+	return q.RedirectWithMessage(pagePath+"/"+name, q.Translate("program.went-back", "when", q.FormatTime(chosen.Time)))
+}
+
+func handleDownload(q *page.Request) error {
+	in := api.SnapshotRequest{Service: q.R.PathValue("service"), Snapshot: q.R.URL.Query().Get("snapshot")}
+	archive, err := page.Do(q, api.Op[api.SnapshotRequest, http.Handler](api.DownloadServiceData), in)
+	if err == nil {
+		archive.ServeHTTP(q.W, q.R)
+	}
+	return err
+}
+
+func handleLog(q *page.Request) error {
+	logs, err := page.Do(q, api.GetServiceLog, api.ServiceRequest{Service: q.R.PathValue("service")})
+	if err != nil {
+		return err
+	}
+	slices.Reverse(logs)
+	return renderTool(q, "program-log", "program.log", nil, toolBody{Outputs: logs})
+}
+
+func renderCommand(q *page.Request, f *page.Form, outputs []service.Output) error {
+	return renderTool(q, "program-command", "program.command", f, toolBody{Outputs: outputs})
+}
+
+func handleCommand(q *page.Request, f *page.Form) error {
+	var out service.Output
+	args, err := settingtext.Command(f.Get("command"))
+	if err == nil {
+		out, err = page.Do(q, api.ExecInService, api.ExecRequest{Service: q.R.PathValue("service"), Args: args})
+	}
+	if err != nil {
+		return q.RenderFormError(f, err, func(f *page.Form) error { return renderCommand(q, f, nil) })
+	}
+	return renderCommand(q, f, []service.Output{out})
+}
+
+// hostingOf returns the hosted services if the user keeps this box. It asks no other box.
+func hostingOf(q *page.Request) []service.HostingOverview {
+	if !q.IsKeeperOfThisBox() {
+		return nil
+	}
+	list, _ := page.Get(q, api.ListHosting) // after an error, the next page asks again
+	return list
+}
+
+// hostingCards tells the keeper about each service that waits for an answer.
+func hostingCards(q *page.Request, _ status.Report) (cards []page.ActionCard) {
+	for _, h := range hostingOf(q) {
+		if h.AwaitsAnswer() {
+			cards = append(cards, page.ActionCard{
+				Key: "hosting " + h.Name, Heading: q.Translate("hosting.ask", "service", h.Name), Text: q.Translate("hosting.card"),
+				ButtonPath: hostingPath + "/" + h.Name, ButtonLabel: q.Translate("deed.answer"),
+			})
+		}
+	}
+	return cards
+}
+
+// hostingRow is the template data for one service on the keeper's pages.
+type hostingRow struct {
+	service.HostingOverview
+	ManagerList, Memory, Disk string
+}
+
+// renderHosting asks for consent to the service that the path names, or else lists all.
+func renderHosting(q *page.Request, f *page.Form) error {
+	list, err := page.Get(q, api.ListHosting)
+	if err != nil {
+		return err
+	}
+	var rows []hostingRow
+	names := q.UserNames()
+	for _, h := range list {
+		managers := slices.Clone(h.Managers)
+		for i, id := range h.ManagerIDs {
+			managers[i] = cmp.Or(names[id], managers[i])
+		}
+		row := hostingRow{h, q.Translator.JoinList(managers), settingtext.FormatMiB(h.MemoryMiB), settingtext.FormatMiB(h.DiskMiB)}
+		if rows = append(rows, row); h.Name == q.R.PathValue("service") {
+			return q.Render("hosting-consent", page.Page{Title: q.Translate("hosting.ask", "service", h.Name), ActiveTab: "more", Form: f, Body: row})
+		}
+	}
+	return q.Render("hosting", page.Page{Title: q.Translate("hosting.title"), ActiveTab: "more", Form: f, Body: rows, ExtraStylesheet: "programs.css"})
+}
+
+func (p *Pages) handleAnswer(q *page.Request, f *page.Form) (err error) {
+	name, doneKey := q.R.PathValue("service"), "hosting.allowed"
+	if f.Get("do") == "withdraw" {
+		doneKey, err = "hosting.withdrawn", page.Run(q, api.WithdrawHosting, api.WithdrawHostingRequest{Service: name})
+	} else {
+		memory, _ := strconv.Atoi(f.Get("memory")) // the page has written both numbers
+		disk, _ := strconv.Atoi(f.Get("disk"))
+		err = page.Run(q, api.AllowHosting, api.AllowHostingRequest{Service: name, MemoryMiB: memory, DiskMiB: disk})
+	}
+	if err != nil {
+		return q.RenderFormError(f, err, func(f *page.Form) error { return renderHosting(q, f) }, "password")
+	}
+	next := hostingPath
+	if _, err := p.Services.Lookup(q.UserSession.Account, name); err == nil {
+		next = pagePath + "/" + name
+	}
+	return q.RedirectWithMessage(next, q.Translate(doneKey, "service", name))
+}

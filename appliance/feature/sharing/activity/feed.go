@@ -1,0 +1,206 @@
+package activity
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"redhen/appliance/feature/albums/album"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// maxEventTimeInFuture is how far the time of an event may be ahead of this box's clock and still be shown.
+const maxEventTimeInFuture = 24 * time.Hour
+
+// Feed is the activity of one user.
+type Feed struct {
+	// Entries holds at most MaxFeedEntries entries: the unread ones, then the others, each newest first.
+	Entries []Entry
+	// IsIncomplete is true if an album, or the [ReadMark] that records what the user has seen,
+	// could not be read in time. If the ReadMark is missing, all entries are shown as read.
+	IsIncomplete bool
+}
+
+// Unread returns the entries that the user has not seen.
+func (f Feed) Unread() []Entry {
+	return slices.DeleteFunc(slices.Clone(f.Entries), func(e Entry) bool { return !e.IsUnread })
+}
+
+// Feed returns the current activity of a user. It waits for the albums until ctx is done, and then
+// uses what it knows. The only errors are those of reading the circle state.
+func (s *Service) Feed(ctx context.Context, user ident.AccountID) (Feed, error) {
+	src, err := s.sourcesOf(user)
+	if err != nil {
+		return Feed{}, err
+	}
+	waits := []func(context.Context){src.readMark.refresh(), src.collections.refresh()}
+	for _, a := range src.albums {
+		waits = append(waits, s.albumWatcher(a.ID).refresh())
+	}
+	for _, wait := range waits {
+		wait(ctx)
+	}
+	waits = nil
+	for _, id := range s.otherAlbums(src) { // they are known once the user's own space has been read
+		waits = append(waits, s.albumWatcher(id).refresh())
+	}
+	for _, wait := range waits {
+		wait(ctx)
+	}
+	users, err := s.cfg.Albums.Users()
+	if err != nil {
+		return Feed{}, err
+	}
+	b := feedBuilder{user: user, displayNames: users.DisplayNames, readMark: src.readMark.peek(), now: s.cfg.Now()}
+	for _, a := range src.albums {
+		b.addAlbum(a, s.albumWatcher(a.ID).peek())
+	}
+	for _, e := range append(src.shareEntries(), s.newReaderEntries(user, src)...) {
+		e.ActorName = cmp.Or(e.ActorName, users.DisplayNames[e.actor])
+		b.addEntry(e)
+	}
+	return b.build(), nil
+}
+
+// HasUnread reports whether the user has an unread entry, as far as this box already knows. It
+// neither waits for a space nor writes.
+func (s *Service) HasUnread(user ident.AccountID) (found bool) {
+	src, err := s.sourcesOf(user)
+	if err != nil {
+		return false
+	}
+	mark := src.readMark.peek()
+	entries := append(src.shareEntries(), s.newReaderEntries(user, src)...)
+	found = mark != nil && slices.ContainsFunc(entries, func(e Entry) bool { return !mark.Covers(e) })
+	for _, a := range src.albums { // visit every album even after a match, because a remote album is polled only while its watcher is being used
+		forEachGroup(user, a, s.albumWatcher(a.ID).peek(), func(g Group) {
+			found = found || mark != nil && !mark.Covers(Entry{Group: g})
+		})
+	}
+	return found
+}
+
+// feedSources holds what the feed of one user is built from.
+type feedSources struct {
+	albums      []album.Album
+	libraries   []album.Library
+	losses      []circlestate.LostAccess
+	collections *watcher[[]Entry]
+	readMark    *watcher[ReadMark]
+}
+
+func (s *Service) sourcesOf(user ident.AccountID) (feedSources, error) {
+	albums, err := s.cfg.Albums.ListForUser(user)
+	if err != nil {
+		return feedSources{}, err
+	}
+	ownShares, err := s.cfg.Albums.SharedByUser(user)
+	if err != nil {
+		return feedSources{}, err
+	}
+	libraries, err := s.cfg.Albums.LibrariesFor(user)
+	if err != nil {
+		return feedSources{}, err
+	}
+	losses, err := s.cfg.Albums.LostAccess(user)
+	if err != nil {
+		return feedSources{}, err
+	}
+	ownSpace, err := s.ownSpaceOf(user)
+	if err != nil {
+		return feedSources{}, err
+	}
+	return feedSources{append(albums, ownShares...), libraries, losses, s.collectionWatcher(user, ownSpace), s.readMarkWatcher(user, ownSpace)}, nil
+}
+
+// shareEntries returns the entries for shared libraries and lost access, and for the calendars,
+// address books and file requests that are loaded.
+func (src feedSources) shareEntries() (list []Entry) {
+	for _, l := range src.libraries {
+		g := newGroup(l.Space, album.Event{Kind: album.EventShare, Actor: l.OwnerID, UnixMilli: l.SharedAt.UnixMilli()})
+		g.EventCount = 1
+		list = append(list, Entry{Group: g, IsLibrary: true})
+	}
+	for _, loss := range src.losses {
+		list = append(list, newLostAccessEntry(loss))
+	}
+	if entries := src.collections.peek(); entries != nil {
+		list = append(list, *entries...)
+	}
+	return list
+}
+
+// forEachGroup calls fn for the groups of an album that concern user, which excludes the user's own
+// actions, and earlier deletions and moves. The argument activity is nil if the album has not been read.
+func forEachGroup(user ident.AccountID, a album.Album, activity *albumActivity, fn func(Group)) {
+	if activity == nil {
+		activity = &albumActivity{}
+	}
+	share, ok := activity.shareEventsByMember[user]
+	if !ok { // no event records that the album was shared with the user, so they count as a member from its creation
+		share = album.Event{Kind: album.EventShare, Actor: a.OwnerID, UnixMilli: a.CreatedAt.UnixMilli()}
+	}
+	if share.Actor != user {
+		g := newGroup(a.ID, share)
+		g.EventCount, g.FilePath = 1, activity.coverPhotoPath
+		fn(g)
+	}
+	for _, g := range activity.eventGroups {
+		if g.recipient != "" && g.recipient != user {
+			continue
+		}
+		if a.IsSharedFile() && g.recipient == "" && g.newestEventMillis <= a.CreatedAt.UnixMilli() { // the version that was shared
+			continue
+		}
+		wasGoneBeforeJoining := g.Kind.IsRemovalOrMove() && user != a.OwnerID && g.newestEventMillis < share.UnixMilli
+		if (g.actor != user || g.guestName != "") && !wasGoneBeforeJoining {
+			fn(g)
+		}
+	}
+}
+
+// feedBuilder assembles the feed of one user.
+type feedBuilder struct {
+	user         ident.AccountID
+	displayNames map[ident.AccountID]string
+	readMark     *ReadMark // nil if unknown
+	now          time.Time
+	feed         Feed
+}
+
+func (b *feedBuilder) addAlbum(a album.Album, activity *albumActivity) {
+	b.feed.IsIncomplete = b.feed.IsIncomplete || activity == nil || b.readMark == nil
+	forEachGroup(b.user, a, activity, func(g Group) {
+		e := Entry{Group: g, Album: a, ActorName: cmp.Or(g.guestName, b.displayNames[g.actor]), IsUploadViaReadersLink: g.guestName != "" && g.actor == b.user}
+		b.addEntry(e)
+	})
+	if len(b.feed.Entries) > 2*MaxFeedEntries {
+		b.build() // trim the feed after each album, to limit memory use for a user with many albums
+	}
+}
+
+// addEntry sets the time and the read state of an entry, and adds the entry to the feed.
+func (b *feedBuilder) addEntry(e Entry) {
+	if wasClockSet(e.newestEventMillis) && e.newestEventMillis <= b.now.Add(maxEventTimeInFuture).UnixMilli() {
+		e.Time = time.UnixMilli(min(e.newestEventMillis, b.now.UnixMilli()))
+	}
+	e.IsUnread = b.readMark != nil && !b.readMark.Covers(e)
+	b.feed.Entries = append(b.feed.Entries, e)
+}
+
+// build sorts the entries and drops those beyond MaxFeedEntries.
+func (b *feedBuilder) build() Feed {
+	slices.SortFunc(b.feed.Entries, func(x, y Entry) int {
+		switch {
+		case x.IsUnread == y.IsUnread:
+			return cmp.Or(y.Time.Compare(x.Time), cmp.Compare(y.newestEventMillis, x.newestEventMillis), cmp.Compare(y.Kind, x.Kind), cmp.Compare(x.key, y.key))
+		case x.IsUnread:
+			return -1
+		}
+		return 1
+	})
+	b.feed.Entries = b.feed.Entries[:min(len(b.feed.Entries), MaxFeedEntries)]
+	return b.feed
+}

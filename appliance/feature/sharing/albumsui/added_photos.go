@@ -1,0 +1,108 @@
+package albumsui
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"redhen/appliance/feature/sharing/activity"
+	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/files/audience"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/media/photometa"
+	"redhen/provision/ident"
+	"redhen/raftnode"
+)
+
+const (
+	// maxListedAddedPhotos is the number of files that the page lists for each album.
+	maxListedAddedPhotos = 200
+	// addedPhotosTimeout limits how long the page waits for the albums.
+	addedPhotosTimeout = 10 * time.Second
+)
+
+// addedPhotosAlbum is one album on the page of the user's photos in the albums of others.
+type addedPhotosAlbum struct {
+	ID, Heading, ViewersText string
+	IsUnavailable            bool
+	Files                    []addedFile
+	FileCount                int
+}
+
+type addedFile struct{ ID, Name, ThumbnailURL string }
+
+// handleAddedPhotosPage lists the user's photos that others have added to albums. Of an album that
+// the user cannot open, it shows only who can see the photos.
+func (pr *pageRequest) handleAddedPhotosPage() error {
+	ctx, cancel := context.WithTimeout(pr.R.Context(), addedPhotosTimeout)
+	defer cancel()
+	own, err := pr.openPersonalSpace()
+	if err != nil {
+		return err
+	}
+	list, err := pr.albums.ListAddedPhotos(ctx, pr.UserSession.Account)
+	if err != nil {
+		return err
+	}
+	var body []addedPhotosAlbum
+	for _, photos := range list {
+		body = append(body, pr.describeAddedPhotos(ctx, own, photos))
+	}
+	return pr.Render("album-yours", page.Page{Title: pr.Translate("yours.title"), ActiveTab: "shared", Body: body, ExtraStylesheet: "albums.css"})
+}
+
+func (pr *pageRequest) describeAddedPhotos(ctx context.Context, own *space.FS, photos album.AddedPhotos) addedPhotosAlbum {
+	grants, err := pr.albums.Audience().LoadSpace(ctx, photos.Album)
+	if err != nil || photos.Err != nil {
+		return addedPhotosAlbum{IsUnavailable: true}
+	}
+	a := addedPhotosAlbum{ID: photos.Album.String(), FileCount: len(photos.Files)}
+	a.Heading = pr.Translate(stringIf(photos.Title == "", "yours.album", "yours.album.titled"), "names", pr.joinNames(photos.AddedBy), "title", photos.Title)
+	var readers audience.Readers
+	for _, file := range photos.Files {
+		readers = readers.Union(grants.Readers(file).Without(pr.UserSession.Account))
+	}
+	a.ViewersText = pr.Translate(stringIf(readers.Has(audience.Link), "yours.viewers.link", "yours.viewers"), "names", pr.joinNames(readers.Accounts()))
+	if len(readers) == 0 {
+		a.ViewersText = pr.Translate("yours.viewers.none")
+	}
+	for _, file := range photos.Files[:min(len(photos.Files), maxListedAddedPhotos)] {
+		row := addedFile{ID: file.NodeID.String(), Name: file.Name}
+		original, err := album.LocateOriginal(ctx, own, file)
+		if err == nil && !photometa.IsHidden(original.Props) {
+			row.Name = original.Name
+			row.ThumbnailURL = escapePath("/print/" + pr.UserSession.LoginName + original.Path)
+		}
+		a.Files = append(a.Files, row)
+	}
+	return a
+}
+
+// handleWithdraw removes one of the user's photos from an album, or with the field "all" every one.
+func (pr *pageRequest) handleWithdraw(f *page.Form) error {
+	id, err := ident.ParseShardID(f.Get("album"))
+	if err != nil {
+		return space.ErrNotFound
+	}
+	err = pr.albums.WithdrawPhotos(pr.R.Context(), pr.UserSession.Account, id, func(file space.Info) bool {
+		return f.Get("all") != "" || f.Get("pick") == file.NodeID.String()
+	})
+	if err != nil {
+		return err
+	}
+	return pr.RedirectWithMessage(activity.AddedPhotosURL, pr.Translate("yours.removed"))
+}
+
+// hasAddedPhotos reports whether others have ever added photos of the user to an album. It returns
+// false if the user's own space does not answer at once.
+func (pr *pageRequest) hasAddedPhotos() bool {
+	ctx, cancel := context.WithTimeout(raftnode.WithFailFast(pr.R.Context()), optionalDataTimeout)
+	defer cancel()
+	own, err := pr.openPersonalSpace()
+	if err != nil {
+		return false
+	}
+	root, _ := own.Stat(ctx, "/")
+	return slices.ContainsFunc(album.AdditionsIn(root), func(a album.Addition) bool { return a.UnixMilli != 0 })
+}

@@ -1,0 +1,91 @@
+// Package sharedui serves the Shared tab: an overview of a user's activity, albums, shared folders,
+// calendars, address books, links and photo requests, the list of all activity, and the settings of
+// the daily email. Package web authenticates the requests.
+package sharedui
+
+import (
+	"embed"
+
+	"redhen/appliance/feature/sharing/activity"
+	"redhen/appliance/feature/sharing/activity/dailymail"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/feature/sharing/albumsui"
+	"redhen/appliance/feature/calendars/calendarui"
+	"redhen/appliance/feature/sharing/linksui"
+	"redhen/appliance/feature/photos/photosui"
+)
+
+//go:embed templates
+var templates embed.FS
+
+// The numbers of items that the overview shows of each kind.
+const (
+	maxOverviewNewestEntries   = 4
+	maxOverviewActivityEntries = 5 // the newest entries and older unread ones together
+	maxOverviewAlbums          = 8
+	maxOverviewLinks           = 5
+)
+
+// Pages serves the pages of the Shared tab. It is safe for concurrent use.
+type Pages struct {
+	Activity      *activity.Service
+	AlbumPages    *albumsui.Pages
+	CalendarPages *calendarui.Pages
+	PhotoPages    *photosui.Pages
+	// LinkPages and DailyMail are nil on a box that has lost its key.
+	LinkPages *linksui.Pages
+	DailyMail *dailymail.Mailer
+}
+
+// Routes returns the handlers and templates of the pages.
+func (p *Pages) Routes() page.Routes {
+	handlers := map[string]page.Handler{
+		"GET /shared":          p.handleOverview,
+		"GET /shared/activity": p.handleActivity,
+	}
+	if p.DailyMail != nil {
+		handlers["GET /shared/email"] = p.handleEmailPage
+		handlers["POST /shared/email"] = page.WithCommitTimeout(page.WithForm(p.handleEmailChange))
+	}
+	return page.Routes{Templates: templates, HasUnread: p.hasUnread, Authenticated: handlers}
+}
+
+// hasUnread reports whether the current user has unread activity. It never waits for a space.
+func (p *Pages) hasUnread(q *page.Request) bool { return p.Activity.HasUnread(q.UserSession.Account) }
+
+// overviewBody is the template data of the Shared tab's first page.
+type overviewBody struct {
+	Activity    activityList
+	Albums      albumsui.Overview
+	Links       linksui.Overview
+	Collections []calendarui.CollectionRow
+	Libraries   []photosui.SourceRow
+	Partners    []string // the users with whom the user shares their library
+}
+
+// IsEmpty reports whether the user has nothing to list.
+func (b overviewBody) IsEmpty() bool {
+	return len(b.Albums.Albums)+len(b.Albums.Folders)+len(b.Links.Links)+len(b.Links.PhotoRequests)+len(b.Collections)+len(b.Libraries)+len(b.Partners) == 0
+}
+
+func (p *Pages) handleOverview(q *page.Request) (err error) {
+	b := overviewBody{Collections: p.CalendarPages.SharedCollections(q)}
+	if b.Albums, err = p.AlbumPages.Overview(q, maxOverviewAlbums); err != nil {
+		return err
+	}
+	if b.Libraries, err = p.PhotoPages.SharedLibraries(q); err != nil {
+		return err
+	}
+	if b.Partners, err = p.PhotoPages.PartnerNames(q); err != nil {
+		return err
+	}
+	if p.LinkPages != nil {
+		if b.Links, err = p.LinkPages.Overview(q, maxOverviewLinks); err != nil {
+			return err
+		}
+	}
+	if b.Activity, err = p.listActivityAndMarkRead(q, previewEntries); err != nil {
+		return err
+	}
+	return q.Render("shared", page.Page{Title: q.Translate("sharedtab.title"), ActiveTab: "shared", Body: b, IsWide: true, ExtraStylesheet: "shared.css"})
+}
