@@ -5,24 +5,24 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
-	"redhen/appliance/feature/merges/circlemerge"
-	"redhen/appliance/feature/splits/circlesplit"
-	"redhen/appliance/feature/maintenance/drill"
-	"redhen/appliance/feature/handovers/handover"
 	"redhen/appliance/circle/rejoin"
 	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/apps/nextcloud"
 	"redhen/appliance/feature/buckets/bucket"
 	"redhen/appliance/feature/calendars/organizer"
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/handovers/handover"
+	"redhen/appliance/feature/maintenance/drill"
+	"redhen/appliance/feature/merges/circlemerge"
+	"redhen/appliance/feature/photos/photolib"
 	serviceregistry "redhen/appliance/feature/services/service"
+	"redhen/appliance/feature/services/servicehost"
 	"redhen/appliance/feature/sharing/sharelink"
+	"redhen/appliance/feature/sitehost/access"
 	"redhen/appliance/feature/sitehost/site"
+	"redhen/appliance/feature/splits/circlesplit"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/frontend/gateway"
-	"redhen/appliance/feature/apps/nextcloud"
-	"redhen/appliance/feature/services/servicehost"
-	"redhen/appliance/feature/sitehost/access"
 	"redhen/appliance/health/alert"
 	"redhen/appliance/health/monitor"
 	"redhen/appliance/public/trafficcap"
@@ -110,7 +110,7 @@ func (a *Appliance) NextcloudHandler() *nextcloud.Frontend { return a.nextcloudH
 func (a *Appliance) Organizer() *organizer.Organizer { return a.frontendServices.organizer }
 
 // PhotoLibrary returns the photo library of all spaces, which the web UI uses.
-func (a *Appliance) PhotoLibrary() *photos.Library { return a.frontendServices.photoLibrary }
+func (a *Appliance) PhotoLibrary() *photolib.Library { return a.frontendServices.photoLibrary }
 
 // ShareLinks returns the share links of the circle, or nil if HTTP is disabled.
 func (a *Appliance) ShareLinks() *sharelink.Manager { return a.shareLinks }

@@ -2,10 +2,10 @@ package appliance
 
 import (
 	"redhen/appliance/account"
+	"redhen/appliance/feature/devices/connectui"
 	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/frontend/dav"
 	"redhen/appliance/frontend/web/passkey"
-	"redhen/appliance/feature/devices/connectui"
 )
 
 // accountsFeature manages the accounts of the circle and connects their apps.

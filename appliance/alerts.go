@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"redhen/appliance/frontend/web/admin/alertui"
+	"redhen/appliance/feature/alerts"
 	"redhen/appliance/health/alert"
 	"redhen/appliance/health/facts"
 	"redhen/appliance/health/status"
@@ -20,7 +20,7 @@ import (
 // alertsFeature tells users about faults by email and in their apps.
 func (a *Appliance) alertsFeature() feature {
 	return feature{
-		pages:    pagesOf(&alertui.Pages{Notifier: a.alertNotifier, Circle: a.circle}),
+		pages:    pagesOf(&alerts.Pages{Notifier: a.alertNotifier, Circle: a.circle}),
 		services: []service{{name: "alerts", run: a.alertNotifier.Run}},
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"redhen/appliance/account/audit"
-	"redhen/appliance/frontend/web/user/securityui"
+	"redhen/appliance/feature/security"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 )
@@ -17,7 +17,7 @@ func (a *Appliance) auditFeature() feature {
 		Box: a.boxIdentity.ID, RaftNode: a.raftNode, Vault: a.gateway.Vault, FilePath: filepath.Join(a.dataPath, statedir.AuditOutboxFile),
 		SendMail: a.alertNotifier.SendNotice, Now: func() time.Time { return a.raftNode.AgreedTime().In(a.localTime().Location()) }, Logger: a.log,
 	})
-	pages := &securityui.Pages{Log: a.auditLog, RemovePasskey: a.circle.RemovePasskey}
+	pages := &security.Pages{Log: a.auditLog, RemovePasskey: a.circle.RemovePasskey}
 	a.pages.ResetWarning = pages.ResetWarning
 	return feature{pages: pagesOf(pages), services: []service{{name: "audit", run: a.auditLog.Run}}}
 }

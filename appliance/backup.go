@@ -5,10 +5,10 @@ import (
 	"path/filepath"
 	"time"
 
-	"redhen/appliance/frontend/api/ops"
-	"redhen/appliance/i18n"
 	"redhen/appliance/feature/backups/backup"
 	"redhen/appliance/feature/backups/rebuild"
+	"redhen/appliance/frontend/api/ops"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 	"redhen/raftnode/storage/kv"

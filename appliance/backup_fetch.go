@@ -3,10 +3,10 @@ package appliance
 import (
 	"path/filepath"
 
-	"redhen/appliance/frontend/api/ops"
-	"redhen/appliance/feature/files/export"
 	"redhen/appliance/feature/backups/fetchui"
 	"redhen/appliance/feature/backups/rebuild"
+	"redhen/appliance/feature/files/export"
+	"redhen/appliance/frontend/api/ops"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 )

@@ -3,8 +3,8 @@ package appliance
 import (
 	"slices"
 
-	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/feature/backups/backupui"
+	"redhen/appliance/frontend/api/ops"
 )
 
 // backupPagesFeature lets keepers choose USB disks and backup partners, and serves the Backups page.

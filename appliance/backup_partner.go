@@ -9,11 +9,11 @@ import (
 	"path/filepath"
 
 	"redhen/appliance/circle"
-	"redhen/appliance/health/facts"
-	"redhen/appliance/i18n/usererror"
 	"redhen/appliance/feature/backups/backup"
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/feature/backups/partner"
+	"redhen/appliance/health/facts"
+	"redhen/appliance/i18n/usererror"
 	"redhen/provision/statedir"
 	"redhen/raftnode/fsm/circlestate"
 )

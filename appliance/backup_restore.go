@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"redhen/appliance/account"
-	"redhen/appliance/feature/backups/restoreui"
-	"redhen/appliance/i18n"
 	"redhen/appliance/feature/backups/backup"
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/feature/backups/partner"
 	"redhen/appliance/feature/backups/rebuild"
+	"redhen/appliance/feature/backups/restoreui"
+	"redhen/appliance/i18n"
 	"redhen/provision/pair"
 	"redhen/provision/pair/ticket"
 )

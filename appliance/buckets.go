@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"redhen/appliance/docs"
-	"redhen/appliance/frontend/api/ops"
-	"redhen/appliance/feature/buckets/s3"
 	"redhen/appliance/feature/buckets/bucketsui"
+	"redhen/appliance/feature/buckets/s3"
+	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/public/ingress"
 )
 

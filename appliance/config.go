@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/feature/backups/usb"
 	"redhen/appliance/feature/services/hosting"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/screen"
 	"redhen/appliance/health/alert"
 	"redhen/appliance/health/systemlog"
-	"redhen/appliance/feature/backups/usb"
 	"redhen/appliance/system/clocksync"
 	"redhen/appliance/system/power"
 	"redhen/appliance/system/update"

@@ -10,10 +10,10 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/docs"
+	"redhen/appliance/feature/buckets/s3"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/gateway"
 	"redhen/appliance/frontend/hostguard"
-	"redhen/appliance/feature/buckets/s3"
 	"redhen/appliance/frontend/web"
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/i18n"

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"redhen/appliance/feature/remoteaccess"
 	"redhen/appliance/frontend/api/ops"
-	"redhen/appliance/frontend/web/admin/domainui"
 	"redhen/provision/atomicfile"
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/statedir"
@@ -17,7 +17,7 @@ import (
 
 // domainFeature makes the box reachable from the internet under the circle's public name.
 func (a *Appliance) domainFeature() feature {
-	pages := &domainui.Pages{DomainManager: a.gateway, KeeperKeys: a.circle}
+	pages := &remoteaccess.Pages{DomainManager: a.gateway, KeeperKeys: a.circle}
 	if a.cfg.EnableMDNSAndPortMapping {
 		pages.Registrar = a.gateway.DomainManager
 	}

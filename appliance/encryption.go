@@ -7,8 +7,8 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
+	"redhen/appliance/feature/encryption"
 	"redhen/appliance/frontend/api/ops"
-	"redhen/appliance/frontend/web/admin/encryptionui"
 	"redhen/appliance/health/facts"
 	"redhen/appliance/system/disklock"
 	"redhen/appliance/system/disklock/datadir"
@@ -20,7 +20,7 @@ import (
 func (a *Appliance) encryptionFeature() feature {
 	return feature{
 		operations: ops.Encryption{Circle: a.circle, Manager: a.diskLock}.Operations(),
-		pages:      a.pagesWithKey(&encryptionui.Pages{Manager: a.diskLock}),
+		pages:      a.pagesWithKey(&encryption.Pages{Manager: a.diskLock}),
 		services:   []service{{name: "disk lock", run: a.diskLock.Run, restrictedModes: modeAny}},
 	}
 }

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"time"
 
+	"redhen/appliance/feature/eviction"
+	"redhen/appliance/feature/files/export"
+	"redhen/appliance/feature/files/filesui"
+	"redhen/appliance/feature/quotas"
 	"redhen/appliance/files/upload"
 	"redhen/appliance/frontend/api/ops"
-	"redhen/appliance/feature/files/export"
-	"redhen/appliance/frontend/web/admin/evictionui"
-	"redhen/appliance/frontend/web/admin/quotaui"
-	"redhen/appliance/feature/files/filesui"
 	"redhen/provision/statedir"
 	"redhen/raftnode/storage/chunk"
 )
@@ -39,14 +39,14 @@ func (a *Appliance) quotaFeature() feature {
 			ops.Quotas{Circle: a.circle, Status: a.statusMonitor}.Operations(),
 			ops.Traffic{Tracker: a.trafficTracker}.Operations(),
 		),
-		pages:    pagesOf(&quotaui.Pages{Circle: a.circle, StatusReporter: a.statusMonitor}),
+		pages:    pagesOf(&quotas.Pages{Circle: a.circle, StatusReporter: a.statusMonitor}),
 		services: []service{{name: "traffic cap", run: a.trafficTracker.Run}},
 	}
 }
 
 // evictionFeature warns users whose files a box is about to delete.
 func (a *Appliance) evictionFeature() feature {
-	return feature{pages: pagesOf(&evictionui.Pages{Node: a.raftNode, StatusReporter: a.statusMonitor, FilePages: a.pages.FilePages})}
+	return feature{pages: pagesOf(&eviction.Pages{Node: a.raftNode, StatusReporter: a.statusMonitor, FilePages: a.pages.FilePages})}
 }
 
 // uploadManagers tracks the resumable uploads of a box. Guests have their own manager, so that

@@ -6,10 +6,10 @@ import (
 	"path/filepath"
 	"runtime"
 
-	serviceregistry "redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/hosting"
 	"redhen/appliance/feature/services/objects"
 	"redhen/appliance/feature/services/program"
+	serviceregistry "redhen/appliance/feature/services/service"
 	"redhen/appliance/health/facts"
 	"redhen/board"
 	"redhen/board/container"

@@ -17,30 +17,30 @@ import (
 	"redhen/appliance/account/cookie"
 	"redhen/appliance/account/langpref"
 	"redhen/appliance/docs"
-	"redhen/appliance/feature/sharing/activity"
-	"redhen/appliance/feature/sharing/activity/dailymail"
+	"redhen/appliance/feature/apps/nextcloud"
+	"redhen/appliance/feature/backups/usb"
+	"redhen/appliance/feature/buckets/s3"
+	"redhen/appliance/feature/maintenance"
 	"redhen/appliance/feature/services/email"
 	"redhen/appliance/feature/services/hosting"
+	"redhen/appliance/feature/services/oidc"
 	"redhen/appliance/feature/services/program"
+	"redhen/appliance/feature/services/servicehost"
 	"redhen/appliance/feature/services/tunnel"
+	"redhen/appliance/feature/sharing/activity"
+	"redhen/appliance/feature/sharing/activity/dailymail"
 	"redhen/appliance/feature/sharing/sharelink"
+	"redhen/appliance/feature/sitehost/access"
 	"redhen/appliance/files/integrity"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/frontend/dav"
 	"redhen/appliance/frontend/hostguard"
-	"redhen/appliance/feature/apps/nextcloud"
-	"redhen/appliance/feature/services/oidc"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/buckets/s3"
-	"redhen/appliance/feature/services/servicehost"
-	"redhen/appliance/feature/sitehost/access"
 	"redhen/appliance/frontend/web"
-	"redhen/appliance/frontend/web/admin/maintenanceui"
 	"redhen/appliance/frontend/web/passkey"
 	"redhen/appliance/health/alert"
 	"redhen/appliance/i18n"
-	"redhen/appliance/feature/backups/usb"
 	"redhen/appliance/system/firstboot"
 	"redhen/board/panel"
 	"redhen/images/layout"
@@ -88,7 +88,7 @@ type frontends struct {
 	pages            web.Features
 	featureServices  []service
 	featureJobs      []func(context.Context) error
-	maintenancePages *maintenanceui.Pages
+	maintenancePages *maintenance.Pages
 
 	// The remaining fields are nil if HTTP is disabled.
 	webServer  *web.Server

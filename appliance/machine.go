@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/feature/apps/nextcloud"
 	"redhen/appliance/files/budget"
 	"redhen/appliance/frontend/drain"
-	"redhen/appliance/feature/apps/nextcloud"
 	"redhen/appliance/frontend/web/wifiui"
 	"redhen/appliance/health/monitor"
 	"redhen/appliance/public/ingress"

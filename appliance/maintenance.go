@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"redhen/appliance/feature/maintenance"
 	"redhen/appliance/frontend/api/ops"
-	"redhen/appliance/frontend/web/admin/maintenanceui"
 	"redhen/appliance/system/restore"
 	"redhen/appliance/system/selftest"
 	"redhen/appliance/system/wifisetup"
@@ -18,7 +18,7 @@ import (
 // maintenanceFeature updates, tests and retires the box, and manages its disks and addresses.
 func (a *Appliance) maintenanceFeature() feature {
 	c := a.circle
-	pages := &maintenanceui.Pages{
+	pages := &maintenance.Pages{
 		Membership: c, ExternalPeerConfig: a, Circle: c, StatusReporter: a.statusMonitor,
 		SelfTester: a.selfTester, PeerPort: c.PeerPort, FactoryResetter: a, ClaimGuard: a.claimGuard,
 	}

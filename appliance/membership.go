@@ -6,16 +6,16 @@ import (
 	"slices"
 	"strings"
 
-	"redhen/appliance/feature/merges/circlemerge"
-	"redhen/appliance/feature/splits/circlesplit"
+	"redhen/appliance/feature/gifts"
+	"redhen/appliance/feature/handovers"
 	"redhen/appliance/feature/handovers/handover"
+	"redhen/appliance/feature/losthouse"
+	"redhen/appliance/feature/merges"
+	"redhen/appliance/feature/merges/circlemerge"
+	"redhen/appliance/feature/splits"
+	"redhen/appliance/feature/splits/circlesplit"
 	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/frontend/web"
-	"redhen/appliance/frontend/web/admin/giftui"
-	"redhen/appliance/frontend/web/admin/handoverui"
-	"redhen/appliance/frontend/web/admin/mergeui"
-	"redhen/appliance/frontend/web/admin/recoveryui"
-	"redhen/appliance/frontend/web/admin/splitui"
 	"redhen/provision/bootconfig"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
@@ -29,7 +29,7 @@ func (a *Appliance) pairingFeature() feature {
 			ops.Pairing{Circle: c, Inviter: c.Inviter(), RejoinManager: a.rejoinManager, Diagnoser: a.p2pHost, RequiredVersionHint: hint}.Operations(),
 			ops.Gifts{Circle: c, Partners: a.partners, SDCardWriter: a.sdCardWriter(), RequiredVersionHint: hint, Logger: a.log}.Operations(),
 		),
-		pages:    pagesOf(&giftui.Pages{Preparer: c, Flasher: a.sdCardWriter()}),
+		pages:    pagesOf(&gifts.Pages{Preparer: c, Flasher: a.sdCardWriter()}),
 		services: []service{{name: "invitations", run: c.Inviter().Run}},
 	}
 }
@@ -65,7 +65,7 @@ func (m *machine) timeZoneName() string {
 
 // recoveryFeature continues a circle without the boxes that it has lost, and lets them return.
 func (a *Appliance) recoveryFeature() feature {
-	a.pages.RecoveryPages = &recoveryui.Pages{Circle: a.circle, RejoinManager: a.rejoinManager, StatusReporter: a.statusMonitor}
+	a.pages.RecoveryPages = &losthouse.Pages{Circle: a.circle, RejoinManager: a.rejoinManager, StatusReporter: a.statusMonitor}
 	return feature{
 		operations: slices.Concat(
 			ops.Removals{Circle: a.circle, Retirer: a.circle, Status: a.statusMonitor}.Operations(),
@@ -88,7 +88,7 @@ func (a *Appliance) newSplitManager() *circlesplit.Manager {
 func (a *Appliance) splitFeature() feature {
 	return feature{
 		operations: ops.Splits{Circle: a.circle, Manager: a.splitManager}.Operations(),
-		pages:      pagesOf(&splitui.Pages{SplitManager: a.splitManager, Albums: a.Albums(), FactoryReset: a.maintenancePages.FactoryReset}),
+		pages:      pagesOf(&splits.Pages{SplitManager: a.splitManager, Albums: a.Albums(), FactoryReset: a.maintenancePages.FactoryReset}),
 		services:   []service{{name: "circle split", run: a.splitManager.Run}},
 	}
 }
@@ -109,7 +109,7 @@ func (a *Appliance) openMergeCoordinator() {
 func (a *Appliance) mergeFeature() feature {
 	return feature{
 		operations: ops.Merges{Circle: a.circle, Coordinator: a.mergeCoordinator}.Operations(),
-		pages:      a.pagesWithKey(&mergeui.Pages{Coordinator: a.mergeCoordinator}),
+		pages:      a.pagesWithKey(&merges.Pages{Coordinator: a.mergeCoordinator}),
 		services:   []service{{name: "circle merge", run: a.mergeCoordinator.Run}},
 	}
 }
@@ -141,7 +141,7 @@ func (a *Appliance) handoverFeature() feature {
 	codes := web.NewClaimPolicy("", 0, nil).WithAltCode(m.CheckPresenceCode)
 	return feature{
 		operations: ops.Handovers{Circle: a.circle, Manager: m}.Operations(),
-		pages:      pagesOf(&handoverui.Pages{HandoverManager: m, CodeChecker: codes, IsPresenceCodeShownInTerminal: a.releaseManager.Updater == nil}),
+		pages:      pagesOf(&handovers.Pages{HandoverManager: m, CodeChecker: codes, IsPresenceCodeShownInTerminal: a.releaseManager.Updater == nil}),
 		services:   []service{{name: "handover", run: m.Run, outlivesRequests: true}},
 	}
 }

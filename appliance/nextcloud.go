@@ -6,14 +6,14 @@ import (
 	"time"
 
 	"redhen/appliance/feature/albums/album"
-	"redhen/appliance/feature/devices/device"
+	"redhen/appliance/feature/apps/nextcloud"
+	"redhen/appliance/feature/apps/nextcloud/backend"
 	"redhen/appliance/feature/calendars/organizer"
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/devices/device"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/websites/draft"
 	"redhen/appliance/files/thumbnail"
 	"redhen/appliance/files/upload"
-	"redhen/appliance/feature/apps/nextcloud"
-	"redhen/appliance/feature/apps/nextcloud/backend"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
@@ -25,7 +25,7 @@ type sharedServices struct {
 	uploadManager      *upload.Manager
 	thumbnailGenerator *thumbnail.Generator
 	organizer          *organizer.Organizer
-	photoLibrary       *photos.Library
+	photoLibrary       *photolib.Library
 	reactions          *album.ReactionStore
 	draftPreparer      *draft.Preparer
 	devices            *device.Tracker

@@ -6,12 +6,12 @@ import (
 	"path/filepath"
 
 	"redhen/appliance/feature/imports/importer/jobs"
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/imports/importui"
+	"redhen/appliance/feature/photos/photolib"
+	"redhen/appliance/feature/photos/photosui"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/imports/importui"
-	"redhen/appliance/feature/photos/photosui"
 	"redhen/board/disk"
 	"redhen/board/removable"
 	"redhen/board/usbwatch"
@@ -35,8 +35,8 @@ const minFreeSpaceForThumbnails = 128 << 20
 
 // newPhotoLibrary returns the photo library of the box. If the box has lost its key, the library
 // neither stores thumbnails on disk nor exchanges them with peers.
-func (a *Appliance) newPhotoLibrary() *photos.Library {
-	cfg := photos.Config{ThumbnailGenerator: a.frontendServices.thumbnailGenerator, Now: a.localTime, Logger: a.log}
+func (a *Appliance) newPhotoLibrary() *photolib.Library {
+	cfg := photolib.Config{ThumbnailGenerator: a.frontendServices.thumbnailGenerator, Now: a.localTime, Logger: a.log}
 	cfg.FormatLevel = func() uint64 { return a.raftNode.CircleFormatLevel() }
 	cfg.PersonalSpaceOwner = func(id space.Identity) (ident.AccountID, error) { return a.Albums().PersonalSpaceOwner(id.Shard) }
 	cfg.SetCopiesHidden = func(ctx context.Context, fs *space.FS, paths []string, hidden bool) error {
@@ -46,7 +46,7 @@ func (a *Appliance) newPhotoLibrary() *photos.Library {
 		cfg.ThumbnailDir, cfg.HasFreeSpace = filepath.Join(a.dataPath, statedir.ThumbnailsDir), func() bool { return a.chunkStore.AvailableBytes() > minFreeSpaceForThumbnails }
 		cfg.SpaceLocator, cfg.Box, cfg.Net = a.spaceProvider.SpaceLocator(), a.boxIdentity.ID, a.peerTransport
 	}
-	return photos.New(cfg)
+	return photolib.New(cfg)
 }
 
 // importMountDir is where a box mounts a removable disk to import photos from it.

@@ -4,12 +4,12 @@ import (
 	"net/http"
 
 	"redhen/appliance/account/cookie"
-	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/feature/sitehost/access"
-	"redhen/appliance/feature/websites/render"
-	"redhen/appliance/feature/websites/webxdc"
 	"redhen/appliance/feature/sitehost/siteloginui"
+	"redhen/appliance/feature/websites/render"
 	"redhen/appliance/feature/websites/sitesui"
+	"redhen/appliance/feature/websites/webxdc"
+	"redhen/appliance/frontend/api/ops"
 )
 
 // sitesFeature hosts the websites of the circle. A box without its key offers no site editing.

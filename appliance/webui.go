@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"redhen/appliance/frontend/web"
 	"redhen/appliance/feature/sitehost/siteloginui"
+	"redhen/appliance/frontend/web"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/lan"
 	"redhen/provision/p2p/localname"

@@ -15,8 +15,8 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/albums/album"
-	"redhen/appliance/files/space"
 	"redhen/appliance/feature/apps/nextcloud/mounts"
+	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/media/photometa"
 	"redhen/appliance/media/phototest"

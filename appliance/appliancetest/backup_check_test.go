@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
-	"redhen/appliance/feature/backups/format"
 	"redhen/provision/testtier/testkit"
 )
 

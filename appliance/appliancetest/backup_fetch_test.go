@@ -12,11 +12,11 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/backups/store"
+	"redhen/appliance/feature/files/export"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
-	"redhen/appliance/feature/files/export"
 	"redhen/appliance/i18n"
-	"redhen/appliance/feature/backups/store"
 	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/datakind"
 )

@@ -13,8 +13,8 @@ import (
 
 	"redhen/appliance"
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/feature/backups/usb/usbtest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/board/removable"
 	"redhen/provision/bootconfig"
 	"redhen/provision/testtier"

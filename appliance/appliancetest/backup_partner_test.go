@@ -17,9 +17,9 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/health/status"
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/feature/backups/partner"
+	"redhen/appliance/health/status"
 	"redhen/provision/bootconfig"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"

@@ -11,9 +11,9 @@ import (
 
 	"redhen/appliance"
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/backups/rebuild"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/status"
-	"redhen/appliance/feature/backups/rebuild"
 	"redhen/provision/bootconfig"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/statedir"

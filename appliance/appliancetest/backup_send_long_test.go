@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
-	"redhen/appliance/feature/backups/format"
 	"redhen/provision/ident"
 	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/circlestate"

@@ -9,11 +9,11 @@ import (
 
 	"redhen/appliance"
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/health/status"
-	"redhen/appliance/i18n"
 	"redhen/appliance/feature/backups/backup"
 	"redhen/appliance/feature/backups/store"
 	"redhen/appliance/feature/backups/usb/usbtest"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
 	"redhen/board/removable"
 	"redhen/provision/testtier"
 	"redhen/provision/testtier/testkit"

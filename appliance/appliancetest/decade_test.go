@@ -20,10 +20,10 @@ import (
 
 	"redhen/appliance"
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/backups/backup"
 	"redhen/appliance/feature/sharing/sharelink"
 	"redhen/appliance/files/space"
 	"redhen/appliance/health/facts"
-	"redhen/appliance/feature/backups/backup"
 	"redhen/appliance/system/disklock"
 	"redhen/provision/atomicfile"
 	"redhen/provision/ident"

@@ -17,8 +17,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/oidc"
+	"redhen/appliance/feature/services/service"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/testtier"
 )

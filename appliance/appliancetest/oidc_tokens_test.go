@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/email"
 	"redhen/appliance/feature/services/oidc"
+	"redhen/appliance/feature/services/service"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/mail"
 	"redhen/provision/testtier"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/phototest"
 )
@@ -52,7 +52,7 @@ func TestThumbnails_CreatedOnceAndSurviveBoxLoss(t *testing.T) {
 		if oak, mill, hill := c.oak.PhotoLibrary().GeneratedThumbnailCount(), c.mill.PhotoLibrary().GeneratedThumbnailCount(), c.hill.PhotoLibrary().GeneratedThumbnailCount(); oak != 0 || mill != 1 || hill != 4 {
 			t.Errorf("oak tried %d, mill %d, hill %d; want each what it took", oak, mill, hill)
 		}
-		if _, _, err := c.oak.PhotoLibrary().Thumbnail(t.Context(), openZoeSpace(t, c.oak), "/film.webm"); !errors.Is(err, photos.ErrNoThumbnail) {
+		if _, _, err := c.oak.PhotoLibrary().Thumbnail(t.Context(), openZoeSpace(t, c.oak), "/film.webm"); !errors.Is(err, photolib.ErrNoThumbnail) {
 			t.Errorf("the film: %v", err)
 		}
 		must(t, c.hill.PhotoLibrary().UploadThumbnail(t.Context(), openZoeSpace(t, c.hill), "/film.webm", bytes.NewReader(phototest.Photo{}.JPEG())))

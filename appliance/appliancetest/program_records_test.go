@@ -18,12 +18,12 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/image"
 	"redhen/appliance/feature/services/image/imagetest"
 	"redhen/appliance/feature/services/lease"
 	"redhen/appliance/feature/services/objects"
 	"redhen/appliance/feature/services/objects/objectstest"
+	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/snapshot"
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/merges/circlemerge"
 	"redhen/appliance/feature/buckets/bucket"
+	"redhen/appliance/feature/merges/circlemerge"
 	"redhen/appliance/feature/services/lease"
 	"redhen/appliance/files/space"
 	"redhen/appliance/i18n"

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/feature/backups/rebuild"
+	"redhen/appliance/frontend/api"
 	"redhen/provision/text/collation"
 )
 

@@ -13,15 +13,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/frontend/api"
-	"redhen/appliance/frontend/api/ops"
-	"redhen/appliance/feature/files/export"
-	"redhen/appliance/i18n"
-	"redhen/appliance/i18n/usererror"
-	"redhen/appliance/i18n/userinput"
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/feature/backups/partner"
 	"redhen/appliance/feature/backups/rebuild"
+	"redhen/appliance/feature/files/export"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/ops"
+	"redhen/appliance/i18n"
+	"redhen/appliance/i18n/usererror"
+	"redhen/appliance/i18n/userinput"
 	"redhen/provision/p2p"
 	"redhen/provision/pair/ticket"
 )

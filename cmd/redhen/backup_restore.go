@@ -13,9 +13,9 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
+	"redhen/appliance/feature/backups/rebuild"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
-	"redhen/appliance/feature/backups/rebuild"
 	"redhen/provision/ident/keyfile"
 	"redhen/provision/sleep"
 	"redhen/provision/statedir"

@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	"redhen/appliance"
-	"redhen/appliance/i18n"
 	"redhen/appliance/feature/backups/rebuild"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/roster"

@@ -16,9 +16,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/feature/imports/importer"
 	"redhen/appliance/feature/imports/importer/importertest"
-	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/media/photometa"

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/circle/spaceprovider"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/photometa"
 	"redhen/provision/ident"

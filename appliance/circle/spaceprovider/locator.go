@@ -3,7 +3,7 @@ package spaceprovider
 import (
 	"slices"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
 	"redhen/raftnode"
@@ -56,4 +56,4 @@ func (l spaceLocator) ReadOnlyView(id ident.ShardID) *space.FS {
 }
 
 // SpaceLocator returns the component that tells the photo library where the spaces are stored.
-func (p Provider) SpaceLocator() photos.SpaceLocator { return spaceLocator{p.raftNode, p.box} }
+func (p Provider) SpaceLocator() photolib.SpaceLocator { return spaceLocator{p.raftNode, p.box} }

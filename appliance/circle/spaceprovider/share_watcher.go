@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/circle/sharedspace"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
 	"redhen/provision/sleep"

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"redhen/appliance/account"
+	"redhen/appliance/feature/alerts"
+	"redhen/appliance/feature/devices/connectui"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/web/admin/alertui"
-	"redhen/appliance/feature/devices/connectui"
 	"redhen/appliance/i18n"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -45,7 +45,7 @@ func (q *request) renderAccount(f *page.Form, failedForm string) error {
 	if err != nil {
 		return err
 	}
-	body := accountBody{Name: account.FullName(acc), Login: acc.LoginName, FailedForm: failedForm, AlertsAvailable: q.hasPage(alertui.Path), PasskeyCount: len(acc.Passkeys), ConnectedClients: connectui.ListConnectedClients(q.Request, acc)}
+	body := accountBody{Name: account.FullName(acc), Login: acc.LoginName, FailedForm: failedForm, AlertsAvailable: q.hasPage(alerts.Path), PasskeyCount: len(acc.Passkeys), ConnectedClients: connectui.ListConnectedClients(q.Request, acc)}
 	body.Keepers, body.HomeLink = q.AllKeepers(), q.findHomeLink()
 	body.PasswordUnlocksBox = q.IsKeeper() && q.encryptionStatus().Enabled
 	body.OffersDailyEmail = q.hasPage("/shared/email")

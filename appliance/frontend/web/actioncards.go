@@ -4,8 +4,8 @@ import (
 	"net/url"
 	"slices"
 
+	"redhen/appliance/feature/losthouse"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/web/admin/recoveryui"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
@@ -154,6 +154,6 @@ func (q *request) lostBoxCard(r status.Report) (d page.ActionCard, ok bool) {
 			}
 		}
 	}
-	d.Heading, d.ButtonPath, d.ButtonLabel = i18n.Capitalize(d.Heading), recoveryui.ReplacementPath, q.Translate("deed.new")
+	d.Heading, d.ButtonPath, d.ButtonLabel = i18n.Capitalize(d.Heading), losthouse.ReplacementPath, q.Translate("deed.new")
 	return d, ok
 }

@@ -8,10 +8,10 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
+	"redhen/appliance/feature/alerts"
+	"redhen/appliance/feature/eviction"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/web/admin/alertui"
-	"redhen/appliance/frontend/web/admin/evictionui"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n/userinput"
 	"redhen/appliance/system/power"
@@ -62,7 +62,7 @@ func (q *request) renderBoxSettings(f *page.Form) error {
 	body := boxSettingsBody{BoxNames: q.LocalBoxNames(), ActionCards: q.featureCards(page.CardsHandover, status.Report{}), HasWifi: q.cfg.WifiController != nil, WasRenameFormSubmitted: q.R.URL.Path == "/box/names"}
 	body.KeeperShare = q.cfg.CircleRecords.KeeperShare()
 	body.HasEncryptionPage = q.cfg.DiskLock != nil
-	body.HasMetricsPage = q.hasPage(alertui.Path)
+	body.HasMetricsPage = q.hasPage(alerts.Path)
 	body.CanRestart, body.CanShutDown = q.cfg.Power.Supports(power.Restart), q.cfg.Power.Supports(power.ShutDown)
 	if body.Box != body.House {
 		body.CustomBoxName = body.Box
@@ -85,7 +85,7 @@ func (q *request) renderBoxSettings(f *page.Form) error {
 			if f.Failed() && !body.WasRenameFormSubmitted { // keep the checkboxes as they were submitted
 				refused = !slices.Contains(q.R.Form["hold"], a.LoginName)
 			}
-			body.Users = append(body.Users, hostedUserRow{a.LoginName, names[a.ID], refused, cmp.Or(evictionui.DescribeUserEvictions(q.Request, r, a.ID), q.lastCopyWarning(r, a.LoginName))})
+			body.Users = append(body.Users, hostedUserRow{a.LoginName, names[a.ID], refused, cmp.Or(eviction.DescribeUserEvictions(q.Request, r, a.ID), q.lastCopyWarning(r, a.LoginName))})
 		}
 	}
 	b := r.BoxByID(q.cfg.BoxID)

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"redhen/appliance/feature/encryption"
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/web/admin/encryptionui"
 	"redhen/appliance/frontend/web/recent"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
@@ -67,7 +67,7 @@ func (p setupProgress) checklist(tr *i18n.Translator) *setupChecklist {
 	add(p.IsKeeper && p.CanHaveDomain, setupStep{tr.Translate("checklist.remote"), tr.Translate("checklist.remote.text"), "/circle/name", p.HasDomain})
 	add(true, setupStep{tr.Translate("checklist.phone"), tr.Translate("checklist.phone.text"), "/connect", p.HasAppUploaded})
 	add(p.IsKeeper || p.HasSecondHouse, setupStep{tr.Translate("checklist.card"), tr.Translate("checklist.card.text"), "", p.EmergencyCardDone})
-	add(p.IsKeeper && p.HasSecondHouse && p.CanEncrypt, setupStep{tr.Translate("lock.offer"), tr.Translate("lock.lead"), encryptionui.Path, p.AreBoxesProtected})
+	add(p.IsKeeper && p.HasSecondHouse && p.CanEncrypt, setupStep{tr.Translate("lock.offer"), tr.Translate("lock.lead"), encryption.Path, p.AreBoxesProtected})
 	if !slices.ContainsFunc(c.Steps, func(s setupStep) bool { return !s.IsDone }) {
 		return nil
 	}

@@ -6,10 +6,10 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
+	"redhen/appliance/feature/losthouse"
+	"redhen/appliance/feature/merges"
+	"redhen/appliance/feature/splits"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/web/admin/mergeui"
-	"redhen/appliance/frontend/web/admin/recoveryui"
-	"redhen/appliance/frontend/web/admin/splitui"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
 	"redhen/provision/text/collation"
@@ -40,7 +40,7 @@ type userRow struct {
 
 func (q *request) handleCirclePage() error {
 	if q.isOutOfCircle() {
-		q.Redirect(splitui.ExcludedPagePath)
+		q.Redirect(splits.ExcludedPagePath)
 		return nil
 	}
 	body, err := q.loadCircleBody()
@@ -66,7 +66,7 @@ func (q *request) loadCircleBody() (body circleBody, err error) {
 		report = body.StatusPanel.Report
 	}
 	body.Houses = q.listHouses(report)
-	lost, isUnreplaced := recoveryui.FindUnreplacedBox(q.Request, report)
+	lost, isUnreplaced := losthouse.FindUnreplacedBox(q.Request, report)
 	body.OffersReplacement = isUnreplaced && !q.cfg.Circle.Roster().IsActive(lost.ID)
 	for _, house := range body.Houses {
 		for _, box := range house.Boxes {
@@ -147,7 +147,7 @@ func (q *request) handleManageCirclePage() error {
 	report, _ := q.statusReport() // without a report, the page only omits the result of the last drill (a simulated outage of one house)
 	return q.renderCircleSubpage("circle-manage", q.Translate("circle.manage"), manageCircleBody{
 		Report: report, IsKeeper: q.IsKeeper(), KeepsThisBox: q.IsKeeperOfThisBox(), HasSeveralBoxes: len(q.cfg.Circle.Roster().ActiveBoxes()) > 1,
-		CanMerge: q.hasPage(mergeui.FormPath), CanChooseSplitSide: q.canChooseSplitSide(), CanHaveDomain: q.cfg.DomainManager != nil, Domain: q.workingHost(),
+		CanMerge: q.hasPage(merges.FormPath), CanChooseSplitSide: q.canChooseSplitSide(), CanHaveDomain: q.cfg.DomainManager != nil, Domain: q.workingHost(),
 		UserCount: len(q.userDisplayNames()), InvitedCount: len(invitations), MaxUsers: circle.MaxUsers,
 	})
 }
@@ -161,7 +161,7 @@ func (q *request) handleEventLogPage() error {
 // shown on a box that has been excluded from its circle.
 func (q *request) renderCircleSubpage(name, title string, body any) error {
 	if q.isOutOfCircle() {
-		q.Redirect(splitui.ExcludedPagePath)
+		q.Redirect(splits.ExcludedPagePath)
 		return nil
 	}
 	return q.Render(name, page.Page{Title: title, ActiveTab: "more", Body: body, ExtraStylesheet: "circle.css"})

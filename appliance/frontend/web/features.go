@@ -4,11 +4,11 @@ import (
 	"errors"
 	"slices"
 
-	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/web/admin/recoveryui"
 	"redhen/appliance/feature/devices/connectui"
 	"redhen/appliance/feature/files/filesui"
+	"redhen/appliance/feature/losthouse"
 	"redhen/appliance/feature/photos/photosui"
+	"redhen/appliance/frontend/page"
 	"redhen/appliance/system/disklock"
 	"redhen/provision/ident"
 )
@@ -19,7 +19,7 @@ type Features struct {
 	FilePages     *filesui.Pages // closed when [Server.Run] returns
 	PhotoPages    *photosui.Pages
 	ConnectPages  *connectui.Pages
-	RecoveryPages *recoveryui.Pages
+	RecoveryPages *losthouse.Pages
 	Routes        []page.Routes
 	// ResetWarning returns a message about the credentials that were created since the user's password
 	// was reset, if there are any. It may be nil.

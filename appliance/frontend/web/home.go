@@ -3,10 +3,10 @@ package web
 import (
 	"slices"
 
-	"redhen/appliance/frontend/page"
 	"redhen/appliance/feature/backups/restoreui"
 	"redhen/appliance/feature/devices/connectui"
 	"redhen/appliance/feature/photos/photosui"
+	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/provision/p2p/localname"
 )

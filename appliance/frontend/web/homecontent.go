@@ -7,12 +7,12 @@ import (
 	"path"
 	"time"
 
-	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/web/recent"
-	"redhen/appliance/feature/sharing/albumsui"
 	"redhen/appliance/feature/files/filesui"
 	"redhen/appliance/feature/photos/photosui"
+	"redhen/appliance/feature/sharing/albumsui"
 	"redhen/appliance/feature/websites/sitesui"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/web/recent"
 	"redhen/appliance/media/filetype"
 	"redhen/provision/text/collation"
 )

@@ -10,9 +10,9 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
+	"redhen/appliance/feature/losthouse"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/web/admin/recoveryui"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
 	"redhen/provision/pair"
@@ -73,7 +73,7 @@ func (q *request) handleInviteBoxPage() error {
 	}
 	body.DiskText = q.cfg.Circle.AdviseDisk(circle.MinKeeperShare).Describe(q.Translator)
 	report, _ := q.statusReport() // without a report, no box counts as offline
-	_, body.IsForOwnBox = recoveryui.FindUnreplacedBox(q.Request, report)
+	_, body.IsForOwnBox = losthouse.FindUnreplacedBox(q.Request, report)
 	title := q.Translate("invite.box.title")
 	if body.IsOwnBoxWaiting() {
 		title = q.Translate("invite.own.approve")

@@ -10,8 +10,8 @@ import (
 	"sync"
 
 	"redhen/appliance/circle"
+	"redhen/appliance/feature/merges"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/web/admin/mergeui"
 	"redhen/appliance/health/status"
 	"redhen/provision/pair"
 	"redhen/provision/pair/ticket"
@@ -147,7 +147,7 @@ func (q *request) renderAlreadyJoined() error {
 		return nil
 	}
 	body := alreadyJoinedBody{BoxNames: q.LocalBoxNames(), LoginURL: q.BaseURL() + "/login", UnclaimedBoxURLs: q.unclaimedBoxURLs()}
-	if q.hasPage(mergeui.FormPath) {
+	if q.hasPage(merges.FormPath) {
 		body.MergeURL = q.BaseURL() + "/circle/join"
 	}
 	return q.Render("taken", page.Page{Title: q.Translate("taken.title"), AutoUpdates: true, Body: body})

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"redhen/appliance/circle"
-	"redhen/appliance/feature/maintenance/drill"
 	"redhen/appliance/circle/rejoin"
+	"redhen/appliance/feature/maintenance/drill"
 	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/system/update"

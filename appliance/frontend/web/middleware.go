@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"redhen/appliance/account"
-	"redhen/appliance/frontend/page"
 	"redhen/appliance/feature/devices/connectui"
-	"redhen/appliance/feature/sharing/guestui"
 	"redhen/appliance/feature/photos/photosui"
+	"redhen/appliance/feature/sharing/guestui"
+	"redhen/appliance/frontend/page"
 	"redhen/provision/slots"
 )
 

@@ -14,9 +14,9 @@ import (
 
 	"redhen/appliance/feature/imports/importer/importertest"
 	"redhen/appliance/feature/imports/importer/jobs"
+	"redhen/appliance/feature/imports/importui"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page/pagetest"
-	"redhen/appliance/feature/imports/importui"
 	"redhen/board/removable"
 	"redhen/provision/testtier/testkit"
 )

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"redhen/appliance/account"
-	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/sitehost/access"
 	"redhen/appliance/feature/devices/connectui"
+	"redhen/appliance/feature/sitehost/access"
+	"redhen/appliance/frontend/page"
 	"redhen/appliance/public/domain"
 )
 

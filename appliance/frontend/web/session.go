@@ -7,8 +7,8 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/account/cookie"
-	"redhen/appliance/frontend/page"
 	"redhen/appliance/feature/devices/connectui"
+	"redhen/appliance/frontend/page"
 	"redhen/appliance/system/firstboot"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"

@@ -17,32 +17,32 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
-	"redhen/appliance/feature/handovers/handover"
 	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/calendars/calendarui"
 	"redhen/appliance/feature/calendars/organizer"
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/devices/connectui"
+	"redhen/appliance/feature/eviction"
+	"redhen/appliance/feature/files/filesui"
+	"redhen/appliance/feature/gifts"
+	"redhen/appliance/feature/handovers"
+	"redhen/appliance/feature/handovers/handover"
+	"redhen/appliance/feature/imports/importui"
+	"redhen/appliance/feature/losthouse"
+	"redhen/appliance/feature/maintenance"
+	"redhen/appliance/feature/photos/photolib"
+	"redhen/appliance/feature/photos/photosui"
+	"redhen/appliance/feature/quotas"
+	"redhen/appliance/feature/remoteaccess"
+	"redhen/appliance/feature/sharing/albumsui"
+	"redhen/appliance/feature/sharing/linksui"
 	"redhen/appliance/feature/sharing/sharelink"
+	"redhen/appliance/feature/sitehost/access"
 	"redhen/appliance/feature/sitehost/site"
+	"redhen/appliance/feature/websites/sitesui"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/page/pagetest"
-	"redhen/appliance/feature/sitehost/access"
-	"redhen/appliance/frontend/web/admin/domainui"
-	"redhen/appliance/frontend/web/admin/evictionui"
-	"redhen/appliance/frontend/web/admin/giftui"
-	"redhen/appliance/frontend/web/admin/handoverui"
-	"redhen/appliance/frontend/web/admin/maintenanceui"
-	"redhen/appliance/frontend/web/admin/quotaui"
-	"redhen/appliance/frontend/web/admin/recoveryui"
-	"redhen/appliance/feature/sharing/albumsui"
-	"redhen/appliance/feature/calendars/calendarui"
-	"redhen/appliance/feature/devices/connectui"
-	"redhen/appliance/feature/files/filesui"
-	"redhen/appliance/feature/imports/importui"
-	"redhen/appliance/feature/sharing/linksui"
-	"redhen/appliance/feature/photos/photosui"
-	"redhen/appliance/feature/websites/sitesui"
 	"redhen/appliance/health/monitor"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
@@ -208,7 +208,7 @@ type testConfig struct {
 	Sites        *site.Sites
 	Links        *sharelink.Manager // requires Albums
 	Handover     *handover.Manager
-	CardWriter   giftui.CardFlasher
+	CardWriter   gifts.CardFlasher
 	IsHardToFind bool // a gift would not find this box
 	PhotoImport  importui.Config
 }
@@ -220,16 +220,16 @@ func (te *testEnv) newServer(c testConfig) *Server {
 	files := filesui.New(filesui.Config{SpaceOpener: c.SpaceOpener, AccountLister: te.Circle, Status: te.monitor, TrashPurger: te.newTrash(), Authenticator: te.accounts, Albums: c.Albums, Sites: c.Sites, MonotonicNow: c.Now})
 	f := Features{
 		FilePages:     files,
-		PhotoPages:    &photosui.Pages{Library: photos.New(photos.Config{Now: c.Now}), SpaceOpener: c.SpaceOpener, FilePages: files, Albums: c.Albums},
+		PhotoPages:    &photosui.Pages{Library: photolib.New(photolib.Config{Now: c.Now}), SpaceOpener: c.SpaceOpener, FilePages: files, Albums: c.Albums},
 		ConnectPages:  &connectui.Pages{AppPasswords: te.Circle, AccountFinder: te, LoginFlows: c.SessionService, Status: te.monitor, PublicDomain: workingDomain},
-		RecoveryPages: &recoveryui.Pages{Circle: te.Circle, RejoinManager: m, StatusReporter: te.monitor},
+		RecoveryPages: &losthouse.Pages{Circle: te.Circle, RejoinManager: m, StatusReporter: te.monitor},
 		Routes: []page.Routes{
-			(&evictionui.Pages{StatusReporter: te.monitor, FilePages: files}).Routes(),
+			(&eviction.Pages{StatusReporter: te.monitor, FilePages: files}).Routes(),
 			(&calendarui.Pages{SpaceOpener: c.SpaceOpener, Organizer: organizer.New()}).Routes(),
-			(&giftui.Pages{Preparer: giftPreparer{te, c.IsHardToFind}, Flasher: c.CardWriter}).Routes(),
-			(&domainui.Pages{DomainManager: te.publicDomain, Registrar: te.freeDomain, KeeperKeys: te.Circle}).Routes(),
-			(&quotaui.Pages{Circle: te.Circle, StatusReporter: te.monitor}).Routes(),
-			(&maintenanceui.Pages{
+			(&gifts.Pages{Preparer: giftPreparer{te, c.IsHardToFind}, Flasher: c.CardWriter}).Routes(),
+			(&remoteaccess.Pages{DomainManager: te.publicDomain, Registrar: te.freeDomain, KeeperKeys: te.Circle}).Routes(),
+			(&quotas.Pages{Circle: te.Circle, StatusReporter: te.monitor}).Routes(),
+			(&maintenance.Pages{
 				Membership: te, Updater: m, DataDiskSelector: &m.disks, ExternalPeerConfig: m, Circle: te.Circle, StatusReporter: te.monitor,
 				PeerPort: te.PeerPort, FactoryResetter: m, ClaimGuard: c.ClaimGuard,
 			}).Routes(),
@@ -248,7 +248,7 @@ func (te *testEnv) newServer(c testConfig) *Server {
 	}
 	if c.Handover != nil {
 		c.Config.Handover = c.Handover
-		f.Routes = append(f.Routes, (&handoverui.Pages{HandoverManager: c.Handover, CodeChecker: NewClaimPolicy("", 0, nil).WithAltCode(c.Handover.CheckPresenceCode)}).Routes())
+		f.Routes = append(f.Routes, (&handovers.Pages{HandoverManager: c.Handover, CodeChecker: NewClaimPolicy("", 0, nil).WithAltCode(c.Handover.CheckPresenceCode)}).Routes())
 	}
 	if c.PhotoImport.Jobs != nil {
 		f.Routes = append(f.Routes, (&importui.Pages{Config: c.PhotoImport, Spaces: c.SpaceOpener, Users: te, Status: te.monitor}).Routes())

@@ -29,10 +29,10 @@ import (
 	"net/http"
 	"sync"
 
-	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/web/wifiui"
-	"redhen/appliance/frontend/web/recent"
 	"redhen/appliance/feature/photos/photosui"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/web/recent"
+	"redhen/appliance/frontend/web/wifiui"
 	"redhen/appliance/i18n"
 )
 

@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"redhen/appliance/feature/websites/templates"
 	"redhen/appliance/feature/sitehost/access"
+	"redhen/appliance/feature/websites/templates"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/provision/sleep"
 )

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/circle/spaceprovider"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/files/space"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/circle/spaceprovider"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/files/rewind"
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/photometa"

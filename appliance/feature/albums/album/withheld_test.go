@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/circle/spaceprovider"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/files/rewind"
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/photometa"

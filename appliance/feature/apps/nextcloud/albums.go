@@ -9,9 +9,9 @@ import (
 	"net/url"
 	"time"
 
+	"redhen/appliance/feature/apps/nextcloud/mounts"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/dav/davxml"
-	"redhen/appliance/feature/apps/nextcloud/mounts"
 )
 
 // initMountTree sets up the directory tree that the Nextcloud app sees, which combines the user's own

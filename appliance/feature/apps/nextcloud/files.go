@@ -5,11 +5,11 @@ import (
 	"net/http"
 	"strings"
 
+	"redhen/appliance/feature/apps/nextcloud/mounts"
 	"redhen/appliance/feature/devices/device"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/dav"
 	"redhen/appliance/frontend/dav/davxml"
-	"redhen/appliance/feature/apps/nextcloud/mounts"
 )
 
 // serveFiles serves the user's files. This package produces directory listings itself. All other

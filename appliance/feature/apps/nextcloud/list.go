@@ -9,11 +9,11 @@ import (
 	"sync"
 	"time"
 
+	"redhen/appliance/feature/apps/nextcloud/mounts"
+	"redhen/appliance/feature/apps/nextcloud/syncguard"
 	"redhen/appliance/files/budget"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/dav/davxml"
-	"redhen/appliance/feature/apps/nextcloud/mounts"
-	"redhen/appliance/feature/apps/nextcloud/syncguard"
 )
 
 // servePropfind serves a PROPFIND request for the user's files.

@@ -5,9 +5,9 @@ import (
 	"net/url"
 	"slices"
 
-	"redhen/appliance/files/thumbnail"
-	"redhen/appliance/files/space"
 	"redhen/appliance/feature/apps/nextcloud/mounts"
+	"redhen/appliance/files/space"
+	"redhen/appliance/files/thumbnail"
 	"redhen/appliance/media/photometa"
 	"redhen/raftnode/fsm/circlestate"
 )

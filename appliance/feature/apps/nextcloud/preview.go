@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/files/thumbnail"
 	"redhen/appliance/files/space"
+	"redhen/appliance/files/thumbnail"
 )
 
 // thumbnailPath is the path at which the Android app requests thumbnails, as …/WIDTH/HEIGHT/PATH.

@@ -7,13 +7,13 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/files/thumbnail"
-	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/dav"
-	"redhen/appliance/frontend/dav/davxml"
 	"redhen/appliance/feature/apps/nextcloud/mounts"
 	"redhen/appliance/feature/apps/nextcloud/search"
 	"redhen/appliance/feature/apps/nextcloud/syncguard"
+	"redhen/appliance/files/space"
+	"redhen/appliance/files/thumbnail"
+	"redhen/appliance/frontend/dav"
+	"redhen/appliance/frontend/dav/davxml"
 )
 
 // propResolver computes the WebDAV properties of the files and folders in one response. It holds

@@ -7,10 +7,10 @@ import (
 	"net/http"
 	"time"
 
+	"redhen/appliance/feature/apps/nextcloud/syncguard"
+	"redhen/appliance/feature/calendars/caldav"
 	"redhen/appliance/feature/devices/device"
 	"redhen/appliance/frontend/dav"
-	"redhen/appliance/feature/calendars/caldav"
-	"redhen/appliance/feature/apps/nextcloud/syncguard"
 )
 
 // The URL prefixes below /remote.php.

@@ -10,11 +10,11 @@ import (
 	"strings"
 
 	"redhen/appliance/account"
+	"redhen/appliance/feature/apps/nextcloud/mounts"
+	"redhen/appliance/feature/apps/nextcloud/syncguard"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/dav"
 	"redhen/appliance/frontend/dav/davxml"
-	"redhen/appliance/feature/apps/nextcloud/mounts"
-	"redhen/appliance/feature/apps/nextcloud/syncguard"
 	"redhen/appliance/i18n"
 )
 

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/dav/davxml"
 	"redhen/appliance/feature/apps/nextcloud/mounts"
 	"redhen/appliance/feature/apps/nextcloud/search"
 	"redhen/appliance/feature/apps/nextcloud/syncguard"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/dav/davxml"
 )
 
 // serveSearch serves a SEARCH request. The phone apps send these for their photo gallery, among

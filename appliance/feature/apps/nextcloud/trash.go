@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"redhen/appliance/feature/apps/nextcloud/syncguard"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/dav/davxml"
-	"redhen/appliance/feature/apps/nextcloud/syncguard"
 	"redhen/raftnode/fsm/catalog"
 )
 

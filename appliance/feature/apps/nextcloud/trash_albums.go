@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"redhen/appliance/files/space"
 	"redhen/appliance/feature/apps/nextcloud/mounts"
+	"redhen/appliance/files/space"
 )
 
 // albumTrashTimeout limits how long unavailable albums delay a request for the trash.

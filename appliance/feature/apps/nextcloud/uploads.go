@@ -10,10 +10,10 @@ import (
 	"strconv"
 	"strings"
 
+	"redhen/appliance/feature/apps/nextcloud/chunked"
 	"redhen/appliance/feature/devices/device"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/dav/davxml"
-	"redhen/appliance/feature/apps/nextcloud/chunked"
 	"redhen/raftnode/storage/manifest"
 )
 

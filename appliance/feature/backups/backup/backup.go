@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"redhen/appliance/account/vault"
+	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
-	"redhen/appliance/feature/backups/format"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
 	"redhen/provision/sleep"

@@ -27,10 +27,10 @@ import (
 	"time"
 
 	"redhen/appliance/account/vault"
-	"redhen/appliance/health/status"
-	"redhen/appliance/i18n/usererror"
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/feature/backups/store"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n/usererror"
 	"redhen/provision/ident"
 	"redhen/provision/ident/identtest"
 	"redhen/provision/testtier/testkit"

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
-	"redhen/appliance/feature/backups/format"
 	"redhen/provision/sleep"
 )
 

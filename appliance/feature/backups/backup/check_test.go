@@ -15,9 +15,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
-	"redhen/appliance/feature/backups/format"
 	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/storage/chunk"
 	"redhen/raftnode/storage/manifest"

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"redhen/appliance/health/status"
 	"redhen/appliance/feature/backups/format"
+	"redhen/appliance/health/status"
 	"redhen/provision/roster"
 )
 

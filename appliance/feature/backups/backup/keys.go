@@ -7,8 +7,8 @@ import (
 	"io/fs"
 
 	"redhen/appliance/account/vault"
-	"redhen/appliance/health/status"
 	"redhen/appliance/feature/backups/format"
+	"redhen/appliance/health/status"
 	"redhen/provision/ident"
 )
 

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"redhen/appliance/health/status"
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/feature/backups/store"
+	"redhen/appliance/health/status"
 	"redhen/provision/ident"
 )
 

@@ -15,11 +15,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"redhen/appliance/feature/backups/format"
+	"redhen/appliance/feature/backups/store"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/appliance/i18n/usererror"
-	"redhen/appliance/feature/backups/format"
-	"redhen/appliance/feature/backups/store"
 	"redhen/provision/ident"
 	"redhen/provision/ident/identtest"
 	"redhen/provision/testtier/testkit"

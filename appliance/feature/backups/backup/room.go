@@ -7,10 +7,10 @@ import (
 	"net/http"
 	"slices"
 
-	"redhen/appliance/health/status"
-	"redhen/appliance/i18n"
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/feature/backups/store"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"

@@ -9,10 +9,10 @@ import (
 	"syscall"
 	"time"
 
+	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/appliance/i18n/usererror"
-	"redhen/appliance/feature/backups/format"
 	"redhen/provision/sleep"
 	"redhen/provision/slots"
 	"redhen/raftnode"

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"redhen/appliance/i18n"
 	"redhen/appliance/feature/backups/format"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 )
 

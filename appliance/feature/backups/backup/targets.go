@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
-	"redhen/appliance/feature/backups/format"
 	"redhen/provision/ident"
 )
 

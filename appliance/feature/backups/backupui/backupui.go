@@ -6,10 +6,10 @@ import (
 	"embed"
 	"slices"
 
+	"redhen/appliance/feature/backups/backup"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
-	"redhen/appliance/feature/backups/backup"
 )
 
 //go:embed templates

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"redhen/appliance/circle"
+	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
-	"redhen/appliance/feature/backups/format"
 )
 
 const codePath = Path + "/code"

@@ -6,10 +6,10 @@ import (
 	"net/url"
 	"time"
 
+	"redhen/appliance/feature/backups/rebuild"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/i18n/userinput"
-	"redhen/appliance/feature/backups/rebuild"
 )
 
 //go:embed templates

@@ -19,8 +19,8 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"redhen/appliance/i18n"
 	"redhen/appliance/feature/backups/format"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2papi"
 	"redhen/provision/sleep"

@@ -19,9 +19,9 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"redhen/appliance/i18n"
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/feature/backups/store"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/ident/identtest"
 	"redhen/provision/p2p/p2ptest"

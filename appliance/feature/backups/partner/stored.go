@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"redhen/appliance/i18n"
 	"redhen/appliance/feature/backups/store"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/slots"
 )

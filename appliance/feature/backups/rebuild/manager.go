@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"redhen/appliance/i18n/usererror"
 	"redhen/appliance/feature/backups/format"
+	"redhen/appliance/i18n/usererror"
 	"redhen/provision/ident"
 	"redhen/provision/pair"
 	"redhen/provision/roster"

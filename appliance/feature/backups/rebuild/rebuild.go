@@ -18,9 +18,9 @@ import (
 	"slices"
 	"strings"
 
-	"redhen/appliance/i18n"
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/feature/backups/store"
+	"redhen/appliance/i18n"
 )
 
 // The errors of this package.

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/health/facts"
 	"redhen/appliance/i18n"
-	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/system/disklock"
 	"redhen/appliance/system/disklock/datadir"
 	"redhen/appliance/system/restore"

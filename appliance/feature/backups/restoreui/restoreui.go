@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"redhen/appliance/circle"
-	"redhen/appliance/frontend/page"
-	"redhen/appliance/health/status"
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/feature/backups/rebuild"
 	"redhen/appliance/feature/backups/usb"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
 )
 
 //go:embed templates

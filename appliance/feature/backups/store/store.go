@@ -20,8 +20,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"redhen/appliance/i18n"
 	"redhen/appliance/feature/backups/format"
+	"redhen/appliance/i18n"
 	"redhen/raftnode/storage/vfs"
 )
 

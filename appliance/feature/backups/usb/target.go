@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
-	"redhen/appliance/health/status"
 	"redhen/appliance/feature/backups/backup"
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/feature/backups/store"
+	"redhen/appliance/health/status"
 	"redhen/provision/ident"
 	"redhen/provision/sleep"
 )

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"redhen/appliance/feature/buckets/bucket"
-	"redhen/appliance/frontend/hostguard"
 	"redhen/appliance/feature/buckets/s3/s3error"
+	"redhen/appliance/frontend/hostguard"
 	"redhen/raftnode/fsm/circlestate"
 )
 

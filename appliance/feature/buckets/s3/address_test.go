@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"redhen/appliance/feature/buckets/bucket"
-	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/feature/buckets/s3/s3test"
+	"redhen/appliance/frontend/page/pagetest"
 )
 
 func TestHostStyle_NamesOnlyExistingBuckets(t *testing.T) {

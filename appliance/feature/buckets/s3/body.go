@@ -12,11 +12,11 @@ import (
 	"net/http"
 	"strings"
 
-	"redhen/appliance/files/budget"
-	"redhen/appliance/files/integrity"
 	"redhen/appliance/feature/buckets/s3/checksum"
 	"redhen/appliance/feature/buckets/s3/s3error"
 	"redhen/appliance/feature/buckets/s3/sigv4"
+	"redhen/appliance/files/budget"
+	"redhen/appliance/files/integrity"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/storage/chunk"
 	"redhen/raftnode/storage/manifest"

@@ -12,8 +12,8 @@ import (
 	"strconv"
 	"strings"
 
-	"redhen/appliance/files/budget"
 	"redhen/appliance/feature/buckets/s3/s3error"
+	"redhen/appliance/files/budget"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/storage/manifest"

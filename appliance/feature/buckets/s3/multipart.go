@@ -8,9 +8,9 @@ import (
 	"net/http"
 	"regexp"
 
-	"redhen/appliance/files/budget"
 	"redhen/appliance/feature/buckets/s3/checksum"
 	"redhen/appliance/feature/buckets/s3/s3error"
+	"redhen/appliance/files/budget"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 )

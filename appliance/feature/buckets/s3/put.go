@@ -7,10 +7,10 @@ import (
 	"net/url"
 	"strings"
 
-	"redhen/appliance/files/budget"
 	"redhen/appliance/feature/buckets/s3/checksum"
 	"redhen/appliance/feature/buckets/s3/s3error"
 	"redhen/appliance/feature/buckets/s3/sigv4"
+	"redhen/appliance/files/budget"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/storage/manifest"

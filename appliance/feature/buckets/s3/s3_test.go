@@ -19,10 +19,10 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/buckets/bucket"
-	"redhen/appliance/files/budget"
-	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/feature/buckets/s3"
 	"redhen/appliance/feature/buckets/s3/s3test"
+	"redhen/appliance/files/budget"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/testtier/testkit"

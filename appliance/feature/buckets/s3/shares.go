@@ -1,8 +1,8 @@
 package s3
 
 import (
-	"redhen/appliance/files/budget"
 	"redhen/appliance/feature/buckets/s3/s3error"
+	"redhen/appliance/files/budget"
 	"redhen/provision/slots"
 )
 

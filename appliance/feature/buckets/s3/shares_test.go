@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/feature/buckets/s3"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/slots"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"

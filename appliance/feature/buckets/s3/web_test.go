@@ -18,10 +18,10 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/buckets/bucket"
-	"redhen/appliance/feature/services/service"
-	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/feature/buckets/s3"
 	"redhen/appliance/feature/buckets/s3/s3test"
+	"redhen/appliance/feature/services/service"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"redhen/appliance/feature/calendars/caldav"
 	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/feature/calendars/organizer/organizertest"
-	"redhen/appliance/feature/calendars/caldav"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 )

@@ -13,10 +13,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"redhen/appliance/feature/calendars/caldav"
 	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
-	"redhen/appliance/feature/calendars/caldav"
 	"redhen/appliance/frontend/dav/davxml"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/i18n"

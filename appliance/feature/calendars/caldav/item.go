@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/feature/calendars/collectionfile"
 	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/files/budget"
 	"redhen/appliance/files/space"
-	"redhen/appliance/feature/calendars/collectionfile"
 )
 
 // headerETags returns the ETags in a request header, including their quotes. It strips the weak

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"redhen/appliance/feature/calendars/caldav"
 	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/files/space"
-	"redhen/appliance/feature/calendars/caldav"
 	"redhen/raftnode/fsm/catalog"
 )
 

@@ -4,10 +4,10 @@ import (
 	"cmp"
 
 	"redhen/appliance/feature/calendars/organizer"
+	"redhen/appliance/feature/sharing/linksui"
 	"redhen/appliance/feature/sharing/sharelink"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/sharing/linksui"
 )
 
 // linkView is the template data for the subscription link of a calendar.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"redhen/appliance/feature/calendars/organizer"
-	"redhen/appliance/frontend/page"
 	"redhen/appliance/feature/sharing/linksui"
+	"redhen/appliance/frontend/page"
 )
 
 // overviewTimeout limits how long the Shared tab and the list of links wait for a user's

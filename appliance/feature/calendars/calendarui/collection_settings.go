@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/circle/sharedspace"
-	"redhen/appliance/files/space"
 	"redhen/appliance/feature/calendars/collectionfile"
+	"redhen/appliance/feature/calendars/organizer"
+	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
 	"redhen/raftnode/fsm/catalog"
 )

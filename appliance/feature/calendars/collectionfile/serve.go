@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"strings"
 
-	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/circle/sharedspace"
+	"redhen/appliance/feature/calendars/organizer"
 )
 
 // Serve answers a GET or HEAD request with the export of a collection, or with 304 if the client

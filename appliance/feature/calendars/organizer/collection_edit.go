@@ -7,8 +7,8 @@ import (
 	"errors"
 	"strings"
 
-	"redhen/appliance/feature/calendars/organizer/contentline"
 	"redhen/appliance/circle/sharedspace"
+	"redhen/appliance/feature/calendars/organizer/contentline"
 	"redhen/appliance/files/space"
 	"redhen/provision/text/collation"
 )

@@ -9,11 +9,11 @@ import (
 	"slices"
 	"sync"
 
+	"redhen/appliance/feature/backups/format"
+	"redhen/appliance/feature/backups/rebuild"
 	"redhen/appliance/feature/buckets/bucket"
 	"redhen/appliance/feature/services/service"
 	"redhen/appliance/files/space"
-	"redhen/appliance/feature/backups/format"
-	"redhen/appliance/feature/backups/rebuild"
 	"redhen/images/layout"
 	"redhen/provision/ident"
 	"redhen/raftnode"

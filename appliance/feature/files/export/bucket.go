@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/feature/buckets/bucket"
 	"redhen/appliance/circle/spaceprovider"
+	"redhen/appliance/feature/buckets/bucket"
 	"redhen/appliance/files/space"
 	"redhen/appliance/i18n"
 	"redhen/raftnode/fsm/catalog"

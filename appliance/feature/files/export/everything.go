@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/circle/spaceprovider"
 	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/feature/buckets/bucket"
 	"redhen/appliance/feature/calendars/organizer"
-	"redhen/appliance/circle/spaceprovider"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/download/zipstream"
 	"redhen/appliance/i18n"

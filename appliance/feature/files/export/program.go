@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/image"
+	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/snapshot"
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/albums/audiencetext"
 	"redhen/appliance/files/audience"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/albums/audiencetext"
 	"redhen/appliance/media/photometa"
 	"redhen/provision/text/collation"
 )

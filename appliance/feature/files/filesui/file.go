@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"redhen/appliance/feature/albums/album"
-	"redhen/appliance/feature/photos"
-	"redhen/appliance/files/thumbnail"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/files/space"
+	"redhen/appliance/files/thumbnail"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/appliance/media/filetype"
@@ -180,7 +180,7 @@ func (p pathRequest) newEntryRow(info space.Info, withParent bool) entryRow {
 		mayHaveThumbnail := thumbnail.MayHaveThumbnail(info.Name, info.Size) || !known && info.Size > 0 && info.Size <= safeimage.MaxFileBytes // without a known extension, only the content tells the type
 		if mayHaveThumbnail && !photometa.IsHidden(info.Props) {
 			l.ThumbnailURL = p.urlFor("/small", info.Path) + "?version=" + url.QueryEscape(info.VersionID.String()) + "&r=" + thumbnailRevision
-			if r := photos.RotationOf(info); r != 0 { // browsers cache thumbnails by URL
+			if r := photolib.RotationOf(info); r != 0 { // browsers cache thumbnails by URL
 				l.ThumbnailURL += "&turns=" + strconv.Itoa(int(r))
 			}
 		}

@@ -14,16 +14,16 @@ import (
 	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/feature/buckets/bucket"
 	"redhen/appliance/feature/calendars/organizer"
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/files/export"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/sitehost/site"
-	"redhen/appliance/files/thumbnail"
 	"redhen/appliance/files/audience"
 	"redhen/appliance/files/rewind"
 	"redhen/appliance/files/space"
+	"redhen/appliance/files/thumbnail"
 	"redhen/appliance/files/trash"
 	"redhen/appliance/files/upload"
 	"redhen/appliance/frontend/download/zipstream"
-	"redhen/appliance/feature/files/export"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/recent"
 	"redhen/appliance/health/eventlog"
@@ -81,7 +81,7 @@ type Config struct {
 	UploadManager *upload.Manager
 	// PhotoLibrary has the thumbnails that were stored for photos before they were deleted. If it is
 	// nil, the trash page generates all of its thumbnails.
-	PhotoLibrary *photos.Library
+	PhotoLibrary *photolib.Library
 	// Rewind takes folders back in time. If it is nil, the pages do not offer that.
 	Rewind *rewind.Service
 	// Organizer identifies calendars and address books, which these pages must not delete or move.

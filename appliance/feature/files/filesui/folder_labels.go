@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
+	"redhen/appliance/feature/albums/audiencetext"
 	"redhen/appliance/files/audience"
 	"redhen/appliance/files/space"
-	"redhen/appliance/feature/albums/audiencetext"
 )
 
 // readPartnerFolders finds out in which of the folders among entries a partner sees the photos.

@@ -6,8 +6,8 @@ import (
 	"path"
 	"slices"
 
-	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/circle/sharedspace"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
 	"redhen/raftnode"

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/albums/audiencetext"
 	"redhen/appliance/files/audience"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/albums/audiencetext"
 	"redhen/appliance/media/photometa"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"

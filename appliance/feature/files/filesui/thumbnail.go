@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/feature/photos"
-	"redhen/appliance/files/thumbnail"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/files/space"
+	"redhen/appliance/files/thumbnail"
 	"redhen/appliance/media/filetype"
 	"redhen/appliance/media/photometa"
 )
@@ -55,7 +55,7 @@ func (r *pageRequest) serveThumbnailOf(ctx context.Context, file *space.File) er
 	h := r.setThumbnailHeaders()
 	b, err := r.cfg.ThumbnailGenerator.Generate(ctx, file, thumbnail.Size{Width: thumbnailSize, Height: thumbnailSize, CropToFill: true})
 	if turns, _ := strconv.Atoi(r.R.URL.Query().Get("turns")); err == nil { // a missing or invalid value means no rotation
-		b, err = photos.RotateJPEG(b, photometa.Rotation(turns))
+		b, err = photolib.RotateJPEG(b, photometa.Rotation(turns))
 	}
 	if err != nil {
 		class, final := iconCategoryOf(file, errors.Is(err, thumbnail.ErrNoThumbnail))

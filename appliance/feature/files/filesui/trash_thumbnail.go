@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/filetype"
 )
@@ -71,6 +71,6 @@ func (p pathRequest) storedThumbnail(ctx context.Context, item space.TrashItem) 
 	if jpeg == nil {
 		return nil
 	}
-	jpeg, _ = photos.RotateJPEG(jpeg, photos.RotationOf(item.Info)) // nil on failure
+	jpeg, _ = photolib.RotateJPEG(jpeg, photolib.RotationOf(item.Info)) // nil on failure
 	return jpeg
 }

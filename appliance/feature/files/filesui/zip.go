@@ -6,10 +6,10 @@ import (
 	"io"
 	"time"
 
+	"redhen/appliance/feature/files/export"
 	"redhen/appliance/files/budget"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/download/zipstream"
-	"redhen/appliance/feature/files/export"
 	"redhen/appliance/media/photometa"
 	"redhen/raftnode"
 )

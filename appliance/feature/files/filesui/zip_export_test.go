@@ -12,11 +12,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"redhen/appliance/feature/files/export"
 	"redhen/appliance/feature/imports/importer"
 	"redhen/appliance/feature/imports/importer/importertest"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/download/zipstream"
-	"redhen/appliance/feature/files/export"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/frontend/web/webtest"

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/download/zipstream"
 	"redhen/appliance/feature/files/export"
+	"redhen/appliance/frontend/download/zipstream"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/i18n"

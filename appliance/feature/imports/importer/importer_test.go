@@ -14,10 +14,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"redhen/appliance/feature/apps/nextcloud/search"
 	"redhen/appliance/feature/imports/importer/importertest"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
-	"redhen/appliance/feature/apps/nextcloud/search"
 	"redhen/appliance/i18n"
 	"redhen/appliance/media/photometa"
 	"redhen/provision/testtier/testkit"

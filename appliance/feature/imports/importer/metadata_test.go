@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/feature/apps/nextcloud/search"
 	"redhen/appliance/feature/imports/importer/importertest"
 	"redhen/appliance/feature/imports/importer/sidecar"
 	"redhen/appliance/files/space"
-	"redhen/appliance/feature/apps/nextcloud/search"
 	"redhen/appliance/i18n"
 	"redhen/appliance/media/photometa"
 	"redhen/appliance/media/phototest"

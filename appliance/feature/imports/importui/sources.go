@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/feature/imports/importer"
 	"redhen/appliance/feature/imports/importer/jobs"
 	"redhen/appliance/feature/imports/importer/sourcefs"
-	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/media/filetype"

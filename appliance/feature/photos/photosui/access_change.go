@@ -7,15 +7,15 @@ import (
 	"slices"
 
 	"redhen/appliance/feature/albums/album"
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/files/filesui"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/files/audience"
 	"redhen/appliance/files/space"
-	"redhen/appliance/feature/files/filesui"
 	"redhen/appliance/media/photometa"
 )
 
 // confirmRemoval is like removePhotos, but first names the people who would lose the photos.
-func (v *request) confirmRemoval(o *photos.Timeline, list []photos.Photo, next, back string) error {
+func (v *request) confirmRemoval(o *photolib.Timeline, list []photolib.Photo, next, back string) error {
 	question := filesui.AccessQuestion{
 		Title:     v.Translate("audience.ask.photos.delete", "n", len(list)),
 		Button:    v.Translate("files.remove"),
@@ -38,7 +38,7 @@ func (v *request) confirmRemoval(o *photos.Timeline, list []photos.Photo, next, 
 
 // confirmDuplicateRemoval removes the redundant copies among paths, but first names the people who
 // would lose them.
-func (v *request) confirmDuplicateRemoval(o *photos.Timeline, paths []string, back string) error {
+func (v *request) confirmDuplicateRemoval(o *photolib.Timeline, paths []string, back string) error {
 	plans, err := v.planDuplicateRemovals(o, paths)
 	if err != nil {
 		return err
@@ -100,7 +100,7 @@ func (plan duplicateRemoval) findLosingPartners(ctx context.Context, grants *aud
 }
 
 // confirmMove is like movePhotos, but first names the people who would gain or lose the photos.
-func (v *request) confirmMove(o *photos.Timeline, list []photos.Photo, m sectionMove, next, back string) error {
+func (v *request) confirmMove(o *photolib.Timeline, list []photolib.Photo, m sectionMove, next, back string) error {
 	question := filesui.AccessQuestion{
 		Title:     v.Translate(m.questionKey, "n", len(list)),
 		Button:    v.Translate(m.LabelKey),
@@ -135,7 +135,7 @@ func (v *request) compareMove(ctx context.Context, grants *audience.Grants, file
 
 // statItemFiles returns the existing files of the photos. Their properties hold the date of the
 // photo, on which the access of a partner depends.
-func (v *request) statItemFiles(ctx context.Context, o *photos.Timeline, list []photos.Photo) (files []space.Info, _ error) {
+func (v *request) statItemFiles(ctx context.Context, o *photolib.Timeline, list []photolib.Photo) (files []space.Info, _ error) {
 	for _, ph := range list {
 		for _, path := range o.ItemPaths(ph.Path) {
 			file, err := v.spaceFS.Stat(ctx, path)

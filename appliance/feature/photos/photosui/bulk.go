@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
 	"redhen/raftnode/fsm/catalog"
@@ -62,7 +62,7 @@ func (v *request) handleBulkAction(f *page.Form) (err error) {
 
 // selectedPhotos returns the photos at paths, each only once. Photos that no longer exist are
 // skipped.
-func selectedPhotos(o *photos.Timeline, paths []string) (list []photos.Photo) {
+func selectedPhotos(o *photolib.Timeline, paths []string) (list []photolib.Photo) {
 	seen := map[int]bool{}
 	for _, path := range paths {
 		if i, ok := o.IndexOf(path); ok && !seen[i] {
@@ -74,9 +74,9 @@ func selectedPhotos(o *photos.Timeline, paths []string) (list []photos.Photo) {
 
 // toggleFavourites marks all photos in list as favourites. If all of them are favourites already,
 // it unmarks them.
-func (v *request) toggleFavourites(list []photos.Photo, back string) error {
-	on := slices.ContainsFunc(list, func(ph photos.Photo) bool { return !ph.Favourite })
-	changed := slices.DeleteFunc(slices.Clone(list), func(ph photos.Photo) bool { return ph.Favourite == on })
+func (v *request) toggleFavourites(list []photolib.Photo, back string) error {
+	on := slices.ContainsFunc(list, func(ph photolib.Photo) bool { return !ph.Favourite })
+	changed := slices.DeleteFunc(slices.Clone(list), func(ph photolib.Photo) bool { return ph.Favourite == on })
 	if err := v.Library.SetFavourites(v.R.Context(), v.spaceFS, pathsOf(changed), on); err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ func (v *request) toggleFavourites(list []photos.Photo, back string) error {
 
 // sendZip sends the photos with their unedited originals, live videos and raw files. Files that
 // have the same name are numbered.
-func (v *request) sendZip(list []photos.Photo) error {
+func (v *request) sendZip(list []photolib.Photo) error {
 	var infos []space.Info
 	usedNames := map[string]bool{}
 	for _, ph := range list {
@@ -181,7 +181,7 @@ func (v *request) bulkActionURL() string {
 // removePhotos removes the photos in list together with all their files. That includes identical
 // copies, which would otherwise appear in the grid in place of the removed photos. It then
 // redirects to next. Undoing the removal redirects to back.
-func (v *request) removePhotos(o *photos.Timeline, list []photos.Photo, next, back string) error {
+func (v *request) removePhotos(o *photolib.Timeline, list []photolib.Photo, next, back string) error {
 	files, fileCount := make([][]string, len(list)), 0
 	for i, ph := range list {
 		files[i] = o.ItemPaths(ph.Path)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/albums/album"
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/sharing/sharelink"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
@@ -45,7 +45,7 @@ type rejectedComment string
 
 // addSharingData fills in the fields of b that concern sharing the photo ph: its caption and Info
 // sheet, the URLs that copy it into or out of an album, who added it, and its likes and comments.
-func (v *request) addSharingData(o *photos.Timeline, ph photos.Photo, b *photoViewerData) error {
+func (v *request) addSharingData(o *photolib.Timeline, ph photolib.Photo, b *photoViewerData) error {
 	info, err := v.spaceFS.Stat(v.R.Context(), ph.Path)
 	if err != nil {
 		return err
@@ -134,7 +134,7 @@ func (v *request) handleLiveDiscussion() error {
 }
 
 // applyReaction adds or removes a like or a comment.
-func (v *request) applyReaction(ph photos.Photo, f *page.Form) error {
+func (v *request) applyReaction(ph photolib.Photo, f *page.Form) error {
 	ctx, photoURL := v.R.Context(), v.fileURL("/photo", ph.Path)
 	thread, err := v.Reactions.ForFile(ctx, v.UserSession.Account, v.spaceName, ph.Path)
 	if err != nil {

@@ -5,7 +5,7 @@ import (
 	"path"
 	"strings"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/photos/timeline"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/download"
@@ -39,7 +39,7 @@ func (v *request) companionName(f timeline.ItemFile) string {
 }
 
 // companionLinks returns links to the files that are deleted together with ph.
-func (v *request) companionLinks(o *photos.Timeline, ph photos.Photo) (links []companionLink) {
+func (v *request) companionLinks(o *photolib.Timeline, ph photolib.Photo) (links []companionLink) {
 	for _, f := range o.ItemFiles(ph.Path) {
 		if f.Role != timeline.RoleShown {
 			links = append(links, companionLink{v.companionName(f), v.Translate(roleLabelKeys[f.Role], "n", 1), v.fileURL("/files", f.Path)})
@@ -50,7 +50,7 @@ func (v *request) companionLinks(o *photos.Timeline, ph photos.Photo) (links []c
 
 // describeRemovedCompanions returns one line for each kind of file that was deleted together with
 // the photos in list. The files for which remaining is true could not be deleted.
-func (v *request) describeRemovedCompanions(o *photos.Timeline, list []photos.Photo, remaining map[string]bool) (lines []string) {
+func (v *request) describeRemovedCompanions(o *photolib.Timeline, list []photolib.Photo, remaining map[string]bool) (lines []string) {
 	var namesByRole [len(roleLabelKeys)][]string
 	for _, ph := range list {
 		for _, f := range o.ItemFiles(ph.Path) {
@@ -77,19 +77,19 @@ func (v *request) describeRemovedFiles(role timeline.FileRole, names []string) s
 }
 
 // FindShareable returns the photo to which the file at path belongs, unless that photo is hidden.
-func FindShareable(o *photos.Timeline, path string) (photos.Photo, bool) {
+func FindShareable(o *photolib.Timeline, path string) (photolib.Photo, bool) {
 	o = o.Containing(path)
 	o = o.Section(min(o.VisibilityOf(path), photometa.Archived))
 	if i, ok := o.IndexOf(path); ok {
 		return o.At(i), true
 	}
-	return photos.Photo{}, false
+	return photolib.Photo{}, false
 }
 
 // PathsWithCompanions returns the paths of the files to copy when the photos at paths are shared:
 // each photo, its live video and its raw file. It skips hidden and deleted photos. An edited photo
 // is shared without its unedited files, because the edit may conceal something.
-func PathsWithCompanions(o *photos.Timeline, paths []string) (all []string) {
+func PathsWithCompanions(o *photolib.Timeline, paths []string) (all []string) {
 	seen := map[string]bool{}
 	for _, picked := range paths {
 		ph, ok := FindShareable(o, picked)
@@ -108,7 +108,7 @@ func PathsWithCompanions(o *photos.Timeline, paths []string) (all []string) {
 
 // addEditData fills in the fields of b that switch between an edited photo and its original. The
 // query parameter "original" selects the original.
-func (v *request) addEditData(ph photos.Photo, b *photoViewerData) error {
+func (v *request) addEditData(ph photolib.Photo, b *photoViewerData) error {
 	if ph.OriginalPath == "" {
 		return nil
 	}
@@ -120,7 +120,7 @@ func (v *request) addEditData(ph photos.Photo, b *photoViewerData) error {
 	if err != nil {
 		return err
 	}
-	b.FullScreenURL = v.fullScreenURL(photos.Photo{Path: info.Path, VersionTag: photos.VersionTag(info)})
+	b.FullScreenURL = v.fullScreenURL(photolib.Photo{Path: info.Path, VersionTag: photolib.VersionTag(info)})
 	b.OriginalURL, b.PlaceholderURL, b.CanRotate, b.IsUndisplayable = v.fileURL("/get", info.Path), "", false, false
 	return nil
 }

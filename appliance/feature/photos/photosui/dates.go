@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/photos/photoquery"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
@@ -25,7 +25,7 @@ type dateForm struct {
 }
 
 // renderDateForm asks for the new date of the photos in list. It suggests that of the oldest.
-func (v *request) renderDateForm(list []photos.Photo, f *page.Form, back string) error {
+func (v *request) renderDateForm(list []photolib.Photo, f *page.Form, back string) error {
 	slices.SortStableFunc(list, byDateTaken)
 	if !f.Failed() {
 		f.Values["day"], f.Values["time"] = list[0].TakenAt.Format(time.DateOnly), list[0].TakenAt.Format("15:04")
@@ -37,11 +37,11 @@ func (v *request) renderDateForm(list []photos.Photo, f *page.Form, back string)
 	return v.Render("photo-dates", page.Page{Title: v.Translate("photo.date"), ActiveTab: "photos", Form: f, Body: b, ExtraStylesheet: "gallery.css"})
 }
 
-func byDateTaken(a, b photos.Photo) int { return a.TakenAt.Compare(b.TakenAt) }
+func byDateTaken(a, b photolib.Photo) int { return a.TakenAt.Compare(b.TakenAt) }
 
 // setDates gives the oldest photo in list the date of the form. The others move by the same amount,
 // or get the same date if the field "others" is "same".
-func (v *request) setDates(list []photos.Photo, f *page.Form, back string) error {
+func (v *request) setDates(list []photolib.Photo, f *page.Form, back string) error {
 	oldest := slices.MinFunc(list, byDateTaken).TakenAt
 	when, ok := parseDateTaken(f, oldest)
 	dates, previous := map[string]time.Time{}, map[string]time.Time{}

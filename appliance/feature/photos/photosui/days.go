@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/photometa"
 )
@@ -16,7 +16,7 @@ import (
 // photoList is a list of photos that is sorted by TakenAt, newest first.
 type photoList interface {
 	Len() int
-	At(i int) photos.Photo
+	At(i int) photolib.Photo
 }
 
 // MonthGroup holds the photos of one month.
@@ -70,7 +70,7 @@ func (v *request) newDayGroup(day time.Time) DayGroup {
 
 // formatMonthCounts returns the data of the scrubber, such as "2024-07:120 2024-05:3". It returns ""
 // if all photos are from a single month.
-func formatMonthCounts(o *photos.Timeline) string {
+func formatMonthCounts(o *photolib.Timeline) string {
 	var list []string
 	for _, m := range o.Months() {
 		list = append(list, fmt.Sprintf("%04d-%02d:%d", m.Year, m.Month, m.Count))
@@ -117,7 +117,7 @@ func (v *request) requestedRange(o photoList) (from, to int, ok bool) {
 	if t, err := time.Parse("2006-01", params.Get("paths")); err == nil {
 		return indexBefore(t.AddDate(0, 1, 0)), indexBefore(t), true
 	}
-	if timeline, ok := o.(*photos.Timeline); ok && params.Get("paths") == "range" {
+	if timeline, ok := o.(*photolib.Timeline); ok && params.Get("paths") == "range" {
 		first, hasFirst := timeline.IndexOf(params.Get("first"))
 		last, hasLast := timeline.IndexOf(params.Get("last"))
 		return min(first, last), max(first, last) + 1, hasFirst && hasLast

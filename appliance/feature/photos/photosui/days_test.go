@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/media/phototest"
 	"redhen/provision/testtier"
@@ -44,7 +44,7 @@ func TestGrid_HasDayHeadingsAndVideoLengths(t *testing.T) {
 		t.Errorf("13 July has %q", got)
 	}
 	for length, want := range map[time.Duration]string{0: "", 300 * time.Millisecond: "0:01", 59600 * time.Millisecond: "1:00", 3723 * time.Second: "1:02:03"} {
-		if got := DurationText(photos.Photo{IsVideo: true, Duration: length}); got != want {
+		if got := DurationText(photolib.Photo{IsVideo: true, Duration: length}); got != want {
 			t.Errorf("%v is shown as %q, want %q", length, got, want)
 		}
 	}

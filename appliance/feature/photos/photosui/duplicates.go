@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/photos/timeline"
 	"redhen/appliance/files/audience"
 	"redhen/appliance/files/space"
@@ -92,7 +92,7 @@ func (s sharingCheck) isShared(file space.Info) bool {
 
 // loadCopies describes the files of each group as they are now. It leaves out those that are gone or
 // have been overwritten. It looks them up concurrently, because each may take a round trip.
-func (v *request) loadCopies(o *photos.Timeline, groups []timeline.DuplicateGroup, sharing sharingCheck) ([]copyList, error) {
+func (v *request) loadCopies(o *photolib.Timeline, groups []timeline.DuplicateGroup, sharing sharingCheck) ([]copyList, error) {
 	var paths []string
 	var groupOfPath []int
 	for n, g := range groups {
@@ -126,7 +126,7 @@ func (v *request) loadCopies(o *photos.Timeline, groups []timeline.DuplicateGrou
 	return lists, nil
 }
 
-func hasCompanions(o *photos.Timeline, path string) bool {
+func hasCompanions(o *photolib.Timeline, path string) bool {
 	return slices.ContainsFunc(o.ItemFiles(path), func(f timeline.ItemFile) bool {
 		return f.Role != timeline.RoleShown && f.Role != timeline.RoleCopy
 	})
@@ -179,7 +179,7 @@ func (v *request) handleDuplicates() error {
 
 // fillDuplicates lists the groups with a proposal first, so that those in which everything stays do not
 // fill the page permanently.
-func (v *request) fillDuplicates(b *duplicatesData, o *photos.Timeline, groups []timeline.DuplicateGroup, sharing sharingCheck) error {
+func (v *request) fillDuplicates(b *duplicatesData, o *photolib.Timeline, groups []timeline.DuplicateGroup, sharing sharingCheck) error {
 	var proposed, settled []copyList
 	for batch := range slices.Chunk(groups[:min(len(groups), maxExaminedGroups)], maxDuplicatesShown) {
 		if len(proposed) >= maxDuplicatesShown {
@@ -202,7 +202,7 @@ func (v *request) fillDuplicates(b *duplicatesData, o *photos.Timeline, groups [
 }
 
 // addDuplicateGroups adds as many of the lists as fit on the page.
-func (v *request) addDuplicateGroups(b *duplicatesData, o *photos.Timeline, lists []copyList) {
+func (v *request) addDuplicateGroups(b *duplicatesData, o *photolib.Timeline, lists []copyList) {
 	remaining := maxDuplicatesShown
 	for _, copies := range lists {
 		shown := min(remaining, len(copies)-1)

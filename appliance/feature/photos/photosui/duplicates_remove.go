@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/photos/timeline"
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/photometa"
@@ -14,7 +14,7 @@ func isNotFound(err error) bool { return errors.Is(err, space.ErrNotFound) }
 
 // duplicateRemoval is what becomes of one group of identical files.
 type duplicateRemoval struct {
-	photo   photos.Photo // as the timeline showed it
+	photo   photolib.Photo // as the timeline showed it
 	removed copyList
 	kept    photoCopy
 }
@@ -76,7 +76,7 @@ func (v *request) removeDuplicates(plans []duplicateRemoval, paths []string, bac
 
 // planDuplicateRemovals finds the files at paths that are still redundant copies of a photo. It checks
 // this again because the files and their sharing may have changed since the page was rendered.
-func (v *request) planDuplicateRemovals(o *photos.Timeline, paths []string) (plans []duplicateRemoval, _ error) {
+func (v *request) planDuplicateRemovals(o *photolib.Timeline, paths []string) (plans []duplicateRemoval, _ error) {
 	picked := map[string]bool{}
 	for _, path := range paths {
 		picked[path] = true

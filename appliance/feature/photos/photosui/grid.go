@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/files/filesui"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/photos/timeline"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/files/filesui"
 	"redhen/appliance/media/photometa"
 )
 
@@ -92,7 +92,7 @@ func (p *Pages) HomeToolbar(q *page.Request) Grid {
 }
 
 // newGrid returns the page of the search results that params select.
-func (v *request) newGrid(all *photos.Timeline, params url.Values) Grid {
+func (v *request) newGrid(all *photolib.Timeline, params url.Values) Grid {
 	o, filter := v.searchTimeline(all)
 	b := v.EmptyGrid(v.Request)
 	b.SpaceName, b.Query, b.IsEmpty, b.PhotoCount = v.spaceName, v.searchQuery, all.Len() == 0, o.Len()
@@ -101,9 +101,9 @@ func (v *request) newGrid(all *photos.Timeline, params url.Values) Grid {
 	title, scope := v.describeScope(all)
 	b.Title, b.Scope, b.IsEmpty = cmp.Or(title, b.Title), scope, b.IsEmpty && title == ""
 	switch filter {
-	case photos.Filter{OnlyFavourites: true}:
+	case photolib.Filter{OnlyFavourites: true}:
 		b.Title, b.OnlyFavourites = v.Translate("photos.favourites"), true
-	case photos.Filter{OnlyVideos: true}:
+	case photolib.Filter{OnlyVideos: true}:
 		b.Title = v.Translate("photos.films")
 	}
 	b.MonthCounts, b.PathListURL = formatMonthCounts(o), v.withQuery(v.gridURL())
@@ -129,7 +129,7 @@ func (v *request) newGrid(all *photos.Timeline, params url.Values) Grid {
 //   - "to": the page starts at the end of a year or month.
 //
 // A position past the end selects the last page.
-func pageOffset(o *photos.Timeline, params url.Values) (i int) {
+func pageOffset(o *photolib.Timeline, params url.Values) (i int) {
 	switch {
 	case params.Has("from"):
 		i = seekCursor(o, params.Get("from"))
@@ -154,11 +154,11 @@ func pageOffset(o *photos.Timeline, params url.Values) (i int) {
 
 // photoCursor returns a pagination cursor for ph, such as "1720884612/Photos/IMG_1.jpg". The cursor
 // stays valid when photos are added or removed.
-func photoCursor(ph photos.Photo) string { return strconv.FormatInt(ph.TakenAt.Unix(), 10) + ph.Path }
+func photoCursor(ph photolib.Photo) string { return strconv.FormatInt(ph.TakenAt.Unix(), 10) + ph.Path }
 
 // seekCursor returns the index at which the cursor's photo is, or would be if it existed. It
 // returns 0 for a malformed cursor.
-func seekCursor(o *photos.Timeline, cursor string) int {
+func seekCursor(o *photolib.Timeline, cursor string) int {
 	seconds, path, _ := strings.Cut(cursor, "/")
 	taken, err := strconv.ParseInt(seconds, 10, 64)
 	if err != nil {
@@ -179,7 +179,7 @@ func seekCursor(o *photos.Timeline, cursor string) int {
 // yearLinks returns links to the years that have photos. The year being viewed also gets links to
 // its months if the user navigated to it or if it is the only year. It returns nil if all photos
 // are from a single month.
-func (v *request) yearLinks(o *photos.Timeline, current time.Time) (list []dateLink) {
+func (v *request) yearLinks(o *photolib.Timeline, current time.Time) (list []dateLink) {
 	months, expandMonths := o.Months(), v.R.URL.Query().Has("to")
 	if len(months) < 2 {
 		return nil

@@ -3,7 +3,7 @@ package photosui
 import (
 	"net/url"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/photos/timeline"
 	"redhen/appliance/frontend/page"
 )
@@ -39,7 +39,7 @@ func (p *Pages) LoadGridPage(q *page.Request, name string) (GridPage, error) {
 	return v.newGridPage(v.inAlbumOrder(o)), nil
 }
 
-func (v *request) newGridPage(o *photos.Timeline) GridPage {
+func (v *request) newGridPage(o *photolib.Timeline) GridPage {
 	from := pageOffset(o, v.R.URL.Query())
 	to := min(from+pageSize, o.Len())
 	r := GridPage{PhotoCount: o.Len(), Months: v.groupByMonth(o, from, to)}

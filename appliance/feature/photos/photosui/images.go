@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"time"
 
-	"redhen/appliance/feature/photos"
-	"redhen/appliance/files/thumbnail"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/files/space"
+	"redhen/appliance/files/thumbnail"
 	"redhen/appliance/media/filetype"
 	"redhen/appliance/media/photometa"
 )
@@ -43,7 +43,7 @@ func (v *request) handleFullScreenImage() error {
 	switch {
 	case err == nil:
 		return v.writeImage("image/jpeg", jpeg, true)
-	case (errors.Is(err, photos.ErrNoThumbnail) || errors.Is(err, thumbnail.ErrRetryLater)) && v.isBrowserImage():
+	case (errors.Is(err, photolib.ErrNoThumbnail) || errors.Is(err, thumbnail.ErrRetryLater)) && v.isBrowserImage():
 		v.Redirect(v.fileURL("/get", cmp.Or(v.sharedPhoto.Path, v.path)))
 		return nil
 	}
@@ -59,7 +59,7 @@ func (v *request) isBrowserImage() bool {
 
 // isAnimatedWebP reports whether ph has the animation flag of the extended WebP format (RFC 9649,
 // section 2.7). A generated image would show only its first frame.
-func (v *request) isAnimatedWebP(ph photos.Photo) bool {
+func (v *request) isAnimatedWebP(ph photolib.Photo) bool {
 	if filetype.FormatOf(ph.Path).MediaType != "image/webp" {
 		return false
 	}
@@ -71,7 +71,7 @@ func (v *request) isAnimatedWebP(ph photos.Photo) bool {
 // isUndisplayable reports whether neither a box nor a browser can display ph. A photo that no box
 // has tried to decode yet counts as undisplayable if its name suggests a common image format but
 // its content is not an image.
-func (v *request) isUndisplayable(ph photos.Photo) bool {
+func (v *request) isUndisplayable(ph photolib.Photo) bool {
 	if typeByName, _ := filetype.FromName(ph.Path); ph.IsVideo || ph.HasThumbnail || !ph.ThumbnailUnavailable && !typeByName.CanDisplayInline() {
 		return false
 	}
@@ -126,7 +126,7 @@ func PlaceholderIcon(path string) []byte {
 func (v *request) handleThumbnailUpload() error {
 	err := v.Library.UploadThumbnail(v.R.Context(), v.spaceFS, v.path, v.R.Body)
 	switch {
-	case errors.Is(err, photos.ErrInvalidThumbnailUpload), errors.Is(err, photos.ErrNoThumbnail):
+	case errors.Is(err, photolib.ErrInvalidThumbnailUpload), errors.Is(err, photolib.ErrNoThumbnail):
 		v.W.WriteHeader(http.StatusUnprocessableEntity)
 	case err != nil:
 		return err

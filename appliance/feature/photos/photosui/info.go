@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/photos/timeline"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
@@ -61,11 +61,11 @@ func dateSourceKey(source photometa.DateSource) string {
 // show it again.
 type rejectedCaption string
 
-func (v *request) newPhotoInfo(ph photos.Photo, file space.Info) photoInfo {
+func (v *request) newPhotoInfo(ph photolib.Photo, file space.Info) photoInfo {
 	params := v.R.URL.Query()
 	draft, _ := page.GetFlash[rejectedCaption](v.FlashStore, v.UserSession.Account, params.Get("info"))
 	b := photoInfo{
-		IsExpanded: params.Has("info"), EditsDate: params.Get("info") == "date", CaptionDraft: cmp.Or(string(draft), string(file.Props[photometa.CaptionProp])), MaxCaptionLength: photos.MaxCaptionBytes,
+		IsExpanded: params.Has("info"), EditsDate: params.Get("info") == "date", CaptionDraft: cmp.Or(string(draft), string(file.Props[photometa.CaptionProp])), MaxCaptionLength: photolib.MaxCaptionBytes,
 		Camera: v.searchLinkInSpace(v.Library.CameraName(v.R.Context(), v.spaceFS, ph)), Coordinates: formatCoordinates(ph.Location),
 		DateSourceText: v.Translate(dateSourceKey(ph.DateSource)),
 	}
@@ -117,17 +117,17 @@ func formatCoordinates(at photometa.Location) string {
 }
 
 // setCaption stores a caption. If that fails, the Info sheet opens again with the typed text.
-func (v *request) setCaption(ph photos.Photo, text, photoURL string) error {
+func (v *request) setCaption(ph photolib.Photo, text, photoURL string) error {
 	err := v.Library.SetCaption(v.R.Context(), v.spaceFS, ph.Path, text)
 	if err == nil {
 		v.Redirect(photoURL)
 		return nil
 	}
 	message := space.ExplainErrorIn(v.Translator, err).String()
-	if errors.Is(err, photos.ErrCaptionTooLong) {
+	if errors.Is(err, photolib.ErrCaptionTooLong) {
 		message = v.Translate("viewer.caption.long")
 	}
-	draft := rejectedCaption(strings.ToValidUTF8(text[:min(len(text), 4*photos.MaxCaptionBytes)], ""))
+	draft := rejectedCaption(strings.ToValidUTF8(text[:min(len(text), 4*photolib.MaxCaptionBytes)], ""))
 	retryURL := v.withQuery(v.fileURL("/photo", ph.Path), "info", v.FlashStore.Put(v.UserSession.Account, draft, time.Hour))
 	v.RedirectFlash(retryURL, page.Flash{IsError: true, Text: message})
 	return nil

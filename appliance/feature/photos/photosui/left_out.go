@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"redhen/appliance/feature/albums/album"
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/photos/timeline"
 	"redhen/appliance/files/audience"
 	"redhen/appliance/files/space"
@@ -79,7 +79,7 @@ func (v *request) handleLeftOutSwitch(f *page.Form) error {
 
 // foldersWithOthersPhotos returns a row for each of the user's folders to which other people have
 // added photos. A shared folder, and one that the timeline shows, stands for its subfolders too.
-func (v *request) foldersWithOthersPhotos(own *photos.Timeline) (rows []SourceRow, _ error) {
+func (v *request) foldersWithOthersPhotos(own *photolib.Timeline) (rows []SourceRow, _ error) {
 	if v.Albums == nil {
 		return nil, nil
 	}
@@ -152,7 +152,7 @@ func (v *request) setFolderInTimeline(id string, isShown bool, back string) erro
 
 // outsidePhotos returns the photos around the requested one if that is outside the user's library, and
 // otherwise nil. They are the other such photos of its folder.
-func (v *request) outsidePhotos(own *photos.Timeline) *photos.Timeline {
+func (v *request) outsidePhotos(own *photolib.Timeline) *photolib.Timeline {
 	outside := own.Containing(v.path)
 	if outside == own {
 		return nil
@@ -183,7 +183,7 @@ func (v *request) describeStillOutside(paths []string, target photometa.Visibili
 
 // pathsInSection returns those of paths whose photos are in the request's section, inside or outside
 // the library. o is that section of the library.
-func (v *request) pathsInSection(o *photos.Timeline, paths []string) []string {
+func (v *request) pathsInSection(o *photolib.Timeline, paths []string) []string {
 	return slices.DeleteFunc(paths, func(path string) bool {
 		_, ok := o.Containing(path).Section(v.visibility).IndexOf(path)
 		return !ok || v.isShared(path)

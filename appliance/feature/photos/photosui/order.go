@@ -1,16 +1,16 @@
 package photosui
 
 import (
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/photos/timeline"
 )
 
 // inAlbumOrder returns o in the order of the requested album. The user's own photos keep their order.
-func (v *request) inAlbumOrder(o *photos.Timeline) *photos.Timeline {
+func (v *request) inAlbumOrder(o *photolib.Timeline) *photolib.Timeline {
 	if v.album == nil {
 		return o
 	}
-	return photos.InAlbumOrder(v.R.Context(), v.spaceFS, o)
+	return photolib.InAlbumOrder(v.R.Context(), v.spaceFS, o)
 }
 
 // RegroupForOrder returns months unchanged, unless the photos are in the order in which they were

@@ -19,11 +19,11 @@ import (
 	"net/url"
 
 	"redhen/appliance/feature/albums/album"
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/files/filesui"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/download/zipstream"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/files/filesui"
 	"redhen/appliance/media/photometa"
 	"redhen/provision/ident"
 )
@@ -36,7 +36,7 @@ var Templates embed.FS
 // Pages serves the photo pages. Library, SpaceOpener and FilePages are required. It is safe for
 // concurrent use.
 type Pages struct {
-	Library     *photos.Library
+	Library     *photolib.Library
 	SpaceOpener filesui.SpaceOpener
 	// FilePages handles uploads and creates zip archives.
 	FilePages *filesui.Pages
@@ -113,7 +113,7 @@ type request struct {
 	loadedSources       []*sharedSource // the sources whose photos the request has asked for
 	hasUnsearchedAlbums bool            // more albums match the search than it looks at
 	isOutsideLibrary    bool            // the requested photo is in a folder that is left out, or somebody else added it
-	sharedPhoto         photos.Photo    // set by fileHandler if spaceFS and path are someone else's
+	sharedPhoto         photolib.Photo  // set by fileHandler if spaceFS and path are someone else's
 }
 
 func (p *Pages) handler(fn func(*request) error) page.Handler {
@@ -151,7 +151,7 @@ func (v *request) gridURL() string {
 }
 
 // loadTimeline returns the photos of the current section and scope.
-func (v *request) loadTimeline() (*photos.Timeline, error) {
+func (v *request) loadTimeline() (*photolib.Timeline, error) {
 	all, err := v.Library.LoadTimeline(v.R.Context(), v.spaceFS)
 	if err != nil {
 		return nil, err

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/albums/album"
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/photos/timeline"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
@@ -226,7 +226,7 @@ func (v *request) renderPartnerPreview(f *page.Form, who ident.AccountID, name s
 
 // previewFolders returns links to the photos in each top-level folder, so that the user notices
 // scanned documents. It also returns the number of folders that it left out.
-func (v *request) previewFolders(shared *photos.Timeline) (links []searchLink, omitted int) {
+func (v *request) previewFolders(shared *photolib.Timeline) (links []searchLink, omitted int) {
 	counts := map[string]int{}
 	for i := range shared.Len() {
 		if folder, _, ok := strings.Cut(shared.At(i).Path[1:], "/"); ok {

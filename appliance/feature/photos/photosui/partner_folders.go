@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/albums/album"
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/photos/timeline"
 	"redhen/appliance/files/audience"
 	"redhen/appliance/files/space"
@@ -28,7 +28,7 @@ type folderOption struct {
 
 // folderOptions returns the top-level folders that have photos or receive uploads, the root if it has
 // photos, and the folders that current names wherever they are now. current may be nil.
-func folderOptions(own *photos.Timeline, current *circlestate.LibraryFolders) (options []folderOption) {
+func folderOptions(own *photolib.Timeline, current *circlestate.LibraryFolders) (options []folderOption) {
 	folders := own.Folders()
 	hasPhotos := map[catalog.NodeID]bool{}
 	for _, f := range folders {
@@ -79,7 +79,7 @@ func defaultFolders(options []folderOption) *circlestate.LibraryFolders {
 // requestedFolders returns the folders that a form chooses for a partner, and those that it can
 // offer. A form without the field "folders" keeps an existing partner's choice, and gives a new
 // partner the default. The choice is nil if it cannot be stored yet.
-func (v *request) requestedFolders(f *page.Form, own *photos.Timeline, who ident.AccountID) (*circlestate.LibraryFolders, []folderOption, error) {
+func (v *request) requestedFolders(f *page.Form, own *photolib.Timeline, who ident.AccountID) (*circlestate.LibraryFolders, []folderOption, error) {
 	if !v.Albums.CanChooseLibraryFolders() {
 		if f.Get("folders") == "chosen" {
 			return nil, nil, space.ErrBoxOutdated
@@ -124,7 +124,7 @@ type folderRow struct {
 }
 
 // newFolderChooser returns the chooser for choice. Each row counts the photos in its folder.
-func (v *request) newFolderChooser(own *photos.Timeline, since time.Time, choice *circlestate.LibraryFolders, options []folderOption) *folderChooser {
+func (v *request) newFolderChooser(own *photolib.Timeline, since time.Time, choice *circlestate.LibraryFolders, options []folderOption) *folderChooser {
 	c := &folderChooser{IsAll: !choice.IsLimited()}
 	if c.IsAll {
 		choice = defaultFolders(options)
@@ -153,7 +153,7 @@ func (v *request) newFolderChooser(own *photos.Timeline, since time.Time, choice
 
 // countByFolder returns the number of photos that have a file in or below each folder. The root counts
 // only the photos that are in no folder.
-func countByFolder(o *photos.Timeline) map[string]int {
+func countByFolder(o *photolib.Timeline) map[string]int {
 	counts, counted := map[string]int{}, map[string]int{} // counted holds the last photo of each folder, from 1
 	add := func(dir string, photo int) {
 		if counted[dir] != photo {

@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"slices"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/frontend/page"
 	"redhen/provision/text/collation"
 )
@@ -51,7 +51,7 @@ func (v *request) handlePlaces() error {
 }
 
 // groupByPlace returns the countries with their towns. The cover of each is its newest photo.
-func (v *request) groupByPlace(all *photos.Timeline) (countries []*placeGroup) {
+func (v *request) groupByPlace(all *photolib.Timeline) (countries []*placeGroup) {
 	groups, lang := map[string]*placeGroup{}, v.Translator.Lang()
 	for _, g := range all.PlaceGroups() {
 		add := func(list *[]*placeGroup, name string, params url.Values) *placeGroup {

@@ -3,7 +3,7 @@ package photosui
 import (
 	"context"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/photos/timeline"
 	"redhen/appliance/files/audience"
 	"redhen/appliance/files/space"
@@ -11,7 +11,7 @@ import (
 
 // describeReaders says who else can see a photo. The timeline shows identical files once, so the
 // answer covers all of them.
-func (v *request) describeReaders(o *photos.Timeline, shown space.Info) string {
+func (v *request) describeReaders(o *photolib.Timeline, shown space.Info) string {
 	var paths []string
 	for _, file := range o.ItemFiles(shown.Path) {
 		if file.Role == timeline.RoleCopy && !v.isShared(file.Path) {
@@ -36,7 +36,7 @@ func (v *request) describeReaders(o *photos.Timeline, shown space.Info) string {
 }
 
 // markCopiesSeenByPartner sets IsSeenByPartner on the copies that the Duplicates page lists.
-func (v *request) markCopiesSeenByPartner(o *photos.Timeline, groups []duplicateGroup, sharing sharingCheck) error {
+func (v *request) markCopiesSeenByPartner(o *photolib.Timeline, groups []duplicateGroup, sharing sharingCheck) error {
 	if sharing.grants == nil || !sharing.grants.HasPartner() {
 		return nil
 	}

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/media/photometa"
 )
@@ -15,7 +15,7 @@ const recentlyAddedURL = "/photos/recent"
 
 // recentlyAdded is a [photoList] that dates each photo by the time at which it was added.
 type recentlyAdded struct {
-	timeline *photos.Timeline
+	timeline *photolib.Timeline
 	entries  []addedPhoto // newest first
 	zone     *time.Location
 }
@@ -25,7 +25,7 @@ type addedPhoto struct {
 	addedUnix int64
 }
 
-func newRecentlyAdded(o *photos.Timeline, zone *time.Location) recentlyAdded {
+func newRecentlyAdded(o *photolib.Timeline, zone *time.Location) recentlyAdded {
 	entries := make([]addedPhoto, o.Len())
 	for i := range entries {
 		entries[i] = addedPhoto{i, o.AddedAt(i).Unix()}
@@ -36,7 +36,7 @@ func newRecentlyAdded(o *photos.Timeline, zone *time.Location) recentlyAdded {
 
 func (r recentlyAdded) Len() int { return len(r.entries) }
 
-func (r recentlyAdded) At(i int) photos.Photo {
+func (r recentlyAdded) At(i int) photolib.Photo {
 	ph := r.timeline.At(r.entries[i].index)
 	ph.TakenAt = photometa.WallClockAsUTC(time.Unix(r.entries[i].addedUnix, 0).In(r.zone))
 	return ph
@@ -44,7 +44,7 @@ func (r recentlyAdded) At(i int) photos.Photo {
 
 // renderRecentlyAdded shows the photos in the order of their upload, so that an old photo that has
 // just arrived can be found. The query parameter "from" is the index at which the page starts.
-func (v *request) renderRecentlyAdded(o *photos.Timeline) error {
+func (v *request) renderRecentlyAdded(o *photolib.Timeline) error {
 	list := newRecentlyAdded(o, v.Now().Location())
 	if v.R.URL.Query().Has("paths") {
 		return v.servePaths(list)

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/albums/album"
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
 )
@@ -16,13 +16,13 @@ const albumRotationTimeout = 20 * time.Second
 
 // canRotate reports whether ph can be rotated, which requires that the viewer shows an image that a
 // box has generated. A video, or an original that the browser displays itself, cannot be rotated.
-func canRotate(ph photos.Photo) bool {
+func canRotate(ph photolib.Photo) bool {
 	return !ph.IsVideo && !ph.ThumbnailUnavailable && !isShownAsOriginal(ph)
 }
 
 // rotatePhoto sets the rotation of a photo, and of the copies that the user has added to albums. The
 // form names the resulting rotation, so submitting it twice has no further effect.
-func (v *request) rotatePhoto(ph photos.Photo, f *page.Form, photoURL string) error {
+func (v *request) rotatePhoto(ph photolib.Photo, f *page.Form, photoURL string) error {
 	turns, err := strconv.Atoi(f.Get("turns"))
 	if err != nil || turns < 0 || turns > 3 || !canRotate(ph) {
 		return space.ErrNotFound
@@ -48,7 +48,7 @@ func (v *request) rotatePhoto(ph photos.Photo, f *page.Form, photoURL string) er
 
 // rotateCopy rotates the copy of a photo in an album, if the user has added one and may still change
 // it.
-func (v *request) rotateCopy(ctx context.Context, a album.Album, ph photos.Photo, turns int) error {
+func (v *request) rotateCopy(ctx context.Context, a album.Album, ph photolib.Photo, turns int) error {
 	fs, err := v.Albums.UserFS(v.UserSession.Account, a.SpaceName)
 	if err != nil || fs.ReadOnly() {
 		return err

@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"strings"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/photos/places"
 )
 
@@ -26,7 +26,7 @@ func parseScope(params url.Values) url.Values {
 }
 
 // applyScope returns the photos of the request's scope, given the user's own visible photos.
-func (v *request) applyScope(own *photos.Timeline) (*photos.Timeline, error) {
+func (v *request) applyScope(own *photolib.Timeline) (*photolib.Timeline, error) {
 	all, err := v.chooseSources(own)
 	if country, town := v.scope.Get("country"), v.scope.Get("town"); err == nil && country != "" {
 		all = all.WherePlace(func(p places.Place) bool {
@@ -54,7 +54,7 @@ type gridScope struct {
 }
 
 // describeScope returns the title of the grid of all, or "" for the usual one, and its scope.
-func (v *request) describeScope(all *photos.Timeline) (title string, s gridScope) {
+func (v *request) describeScope(all *photolib.Timeline) (title string, s gridScope) {
 	s.Params, s.HasShared = v.scope, len(v.loadedSources) > 0
 	var missing []string
 	for _, source := range v.loadedSources {

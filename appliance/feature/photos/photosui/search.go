@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"redhen/appliance/feature/albums/album"
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/files/filesui"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/photos/photoquery"
 	"redhen/appliance/feature/photos/timeline"
-	"redhen/appliance/feature/files/filesui"
 	"redhen/provision/text/collation"
 )
 
@@ -31,28 +31,28 @@ func normalizeQuery(input string) string {
 // searchTimeline returns the photos that match the request's query, and the filter that it used. If
 // interpreting the words as dates finds nothing, it matches them against names instead: a folder may
 // be called "May", and a photo "IMG_2019".
-func (v *request) searchTimeline(all *photos.Timeline) (*photos.Timeline, photos.Filter) {
+func (v *request) searchTimeline(all *photolib.Timeline) (*photolib.Timeline, photolib.Filter) {
 	if v.searchQuery == "" {
-		return all, photos.Filter{}
+		return all, photolib.Filter{}
 	}
 	f := photoquery.Parse(v.searchQuery, v.Now())
 	found := all.Search(f, v.loadSearchLabels(all, f))
 	if found.Len() > 0 || f.Period == (timeline.Period{}) || f.OnlyFavourites || f.OnlyVideos {
 		return found, f
 	}
-	f = photos.Filter{SearchText: v.searchQuery, OptionalWords: f.OptionalWords}
+	f = photolib.Filter{SearchText: v.searchQuery, OptionalWords: f.OptionalWords}
 	return all.Search(f, v.loadSearchLabels(all, f)), f
 }
 
 // requiredWords returns the words of text that f does not list as optional.
-func requiredWords(f photos.Filter, text string) []string {
+func requiredWords(f photolib.Filter, text string) []string {
 	optional := strings.Fields(f.OptionalWords)
 	return slices.DeleteFunc(strings.Fields(text), func(word string) bool { return slices.Contains(optional, word) })
 }
 
 // loadSearchLabels returns the camera names and the albums that the words of f may refer to. An album that
 // is unavailable is left out, so that the search still finds the other photos.
-func (v *request) loadSearchLabels(all *photos.Timeline, f photos.Filter) (labels photos.SearchLabels) {
+func (v *request) loadSearchLabels(all *photolib.Timeline, f photolib.Filter) (labels photolib.SearchLabels) {
 	words := requiredWords(f, cmp.Or(f.LiteralText, f.SearchText))
 	if len(words) == 0 {
 		return labels

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/media/photometa"
@@ -62,7 +62,7 @@ func (v *request) parseSection(name string) (photometa.Visibility, error) {
 }
 
 // sectionHandler returns a handler that calls fn with the user's own photos in one section.
-func (p *Pages) sectionHandler(visibility photometa.Visibility, fn func(*request, *photos.Timeline) error) page.Handler {
+func (p *Pages) sectionHandler(visibility photometa.Visibility, fn func(*request, *photolib.Timeline) error) page.Handler {
 	return func(q *page.Request) error {
 		v, err := p.newRequest(q, q.UserSession.LoginName)
 		if err != nil {
@@ -77,7 +77,7 @@ func (p *Pages) sectionHandler(visibility photometa.Visibility, fn func(*request
 	}
 }
 
-func (v *request) renderSection(o *photos.Timeline) error {
+func (v *request) renderSection(o *photolib.Timeline) error {
 	if v.R.URL.Query().Has("paths") {
 		return v.servePaths(o)
 	}
@@ -92,7 +92,7 @@ type sectionPicker struct {
 	PageURL string
 }
 
-func (v *request) renderSectionPicker(o *photos.Timeline) error {
+func (v *request) renderSectionPicker(o *photolib.Timeline) error {
 	b := sectionPicker{v.newGridPage(o), sections[v.visibility], v.R.URL.EscapedPath()}
 	return v.Render("photo-section-select", page.Page{Title: v.Translate(b.Section.TitleKey), ActiveTab: "photos", Body: b, IsWide: true, ExtraStylesheet: "albums.css"})
 }
@@ -110,7 +110,7 @@ func (v *request) findMove(action string) (sectionMove, bool) {
 // movePhotos moves photos out of the current section and redirects to next. Undoing the move
 // redirects to back. A move that the section does not offer changes nothing, so that "Archive" on an
 // outdated page cannot reveal a photo that has since been hidden.
-func (v *request) movePhotos(list []photos.Photo, m sectionMove, next, back string) error {
+func (v *request) movePhotos(list []photolib.Photo, m sectionMove, next, back string) error {
 	if !slices.Contains(sections[v.visibility].Moves, m) {
 		return v.RedirectWithMessage(back, v.Translate("did.nothing"))
 	}
@@ -131,7 +131,7 @@ func (v *request) movePhotos(list []photos.Photo, m sectionMove, next, back stri
 
 // undoMove returns the photos that the form lists to their previous section. It skips those that
 // are no longer in o, the section to which they were moved.
-func (v *request) undoMove(o *photos.Timeline, f *page.Form, back string) error {
+func (v *request) undoMove(o *photolib.Timeline, f *page.Form, back string) error {
 	var paths []string
 	target, err := v.parseSection(f.Get("to"))
 	if err != nil || !v.isOwnSpace() || json.Unmarshal([]byte(f.Get("paths")), &paths) != nil {
@@ -168,7 +168,7 @@ func (v *request) reportMoveError(err error, back string) error {
 	return nil
 }
 
-func pathsOf(list []photos.Photo) (paths []string) {
+func pathsOf(list []photolib.Photo) (paths []string) {
 	for _, ph := range list {
 		paths = append(paths, ph.Path)
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/ident"
 )
@@ -73,7 +73,7 @@ func TestHidden_HasNoThumbnailInFilesAndSurvivesDeletion(t *testing.T) {
 
 func TestSections_RequireUpdatedBoxes(t *testing.T) {
 	w, b := newTestEnv(t)
-	w.pages.Library = photos.New(photos.Config{FormatLevel: func() uint64 { return 2 }})
+	w.pages.Library = photolib.New(photolib.Config{FormatLevel: func() uint64 { return 2 }})
 	w.writeFile("/a.jpg", testJPEG(1, "2024-07-14"))
 	b.PostForm("/photo/ada/a.jpg", "what", "hide").WantHTML("@photos.moved.outdated")
 	assertGrid(b, "/photos", "/a.jpg")

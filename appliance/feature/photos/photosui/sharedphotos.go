@@ -9,7 +9,7 @@ import (
 	"path"
 	"slices"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/photos/timeline"
 	"redhen/appliance/files/budget"
 	"redhen/appliance/files/space"
@@ -64,7 +64,7 @@ func (v *request) handleSharedOriginal() error {
 }
 
 // addSourceData makes b the view of someone else's photo, which can be saved but not changed.
-func (v *request) addSourceData(ph photos.Photo, b *photoViewerData) error {
+func (v *request) addSourceData(ph photolib.Photo, b *photoViewerData) error {
 	f, err := v.locate(ph.Path)
 	if err != nil {
 		return err
@@ -78,7 +78,7 @@ func (v *request) addSourceData(ph photos.Photo, b *photoViewerData) error {
 		return err
 	}
 	b.Info = v.newPhotoInfo(ph, space.Info{})
-	b.Info.Camera = v.searchLinkInSpace(v.Library.CameraName(v.R.Context(), f.fs, photos.Photo{Path: f.path, Camera: ph.Camera}))
+	b.Info.Camera = v.searchLinkInSpace(v.Library.CameraName(v.R.Context(), f.fs, photolib.Photo{Path: f.path, Camera: ph.Camera}))
 	b.CaptionText, b.ReadOnly, b.IsShared = string(info.Props[photometa.CaptionProp]), true, true
 	b.AddedBy, b.FolderPath, b.FolderURL = v.Translate("partner.from", "name", ph.SharedBy), ph.SharedBy, cmp.Or(source.albumURL, source.URL())
 	b.SaveCopyURL = "/photos/several?what=save&pick=" + url.QueryEscape(ph.Path)

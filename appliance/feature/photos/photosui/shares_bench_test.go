@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/photos/thumbstore"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
@@ -66,9 +66,9 @@ func BenchmarkTimelineBesideShares(b *testing.B) {
 	w, ada := newTestEnv(b)
 	w.addPartner(5)
 	store := shardedStore{w.SpaceStore("ada")}
-	cfg := photos.Config{ThumbnailDir: fillSharedLibrary(b, w, store)}
+	cfg := photolib.Config{ThumbnailDir: fillSharedLibrary(b, w, store)}
 	cfg.PersonalSpaceOwner = func(id space.Identity) (ident.AccountID, error) { return w.pages.Albums.PersonalSpaceOwner(id.Shard) }
-	w.pages.SpaceOpener, w.pages.Library = store, photos.New(cfg)
+	w.pages.SpaceOpener, w.pages.Library = store, photolib.New(cfg)
 	uploads := 0
 	measure := func(name string, prepare func()) {
 		b.Run(name, func(b *testing.B) {
@@ -83,7 +83,7 @@ func BenchmarkTimelineBesideShares(b *testing.B) {
 		})
 	}
 	measure("page", func() {})
-	measure("first-load", func() { w.pages.Library = photos.New(cfg) })
+	measure("first-load", func() { w.pages.Library = photolib.New(cfg) })
 	measure("after-a-change", func() {
 		uploads++
 		w.writeFile(fmt.Sprintf("/Photos/2025/12/new %d.jpg", uploads), testJPEG(uploads, "2025-12-01"))

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"redhen/appliance/feature/files/filesui"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/files/filesui"
 	"redhen/appliance/media/photometa"
 	"redhen/raftnode/storage/manifest"
 )

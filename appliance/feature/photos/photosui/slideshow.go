@@ -3,7 +3,7 @@ package photosui
 import (
 	"time"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/media/photometa"
 )
 
@@ -20,14 +20,14 @@ type slide struct {
 }
 
 // slideshowURL returns the address at which a slideshow of the current search shows ph.
-func (v *request) slideshowURL(ph photos.Photo) string {
+func (v *request) slideshowURL(ph photolib.Photo) string {
 	return v.withQuery(v.fileURL("/photo", ph.Path), "slideshow", "on")
 }
 
 // addSlideshow fills in the fields of b that start or continue a slideshow at index i. A slideshow
 // moves to older photos and starts again after the oldest. It needs at least two photos. Archive and
 // Hidden have no slideshow.
-func (v *request) addSlideshow(o *photos.Timeline, i int, b *photoViewerData) {
+func (v *request) addSlideshow(o *photolib.Timeline, i int, b *photoViewerData) {
 	if o.Len() < 2 || v.visibility != photometa.Visible {
 		return
 	}

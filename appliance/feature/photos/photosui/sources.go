@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"redhen/appliance/feature/albums/album"
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/files/filesui"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/photos/timeline"
 	"redhen/appliance/files/space"
-	"redhen/appliance/feature/files/filesui"
 )
 
 const (
@@ -142,7 +142,7 @@ func (v *request) loadSources(list []*sharedSource, timeout time.Duration) (load
 
 // chooseSources returns the photos that the grid shows for the user's own visible photos: those
 // together with the sources in the timeline, one source, or the preview of the user's own library.
-func (v *request) chooseSources(own *photos.Timeline) (*photos.Timeline, error) {
+func (v *request) chooseSources(own *photolib.Timeline) (*photolib.Timeline, error) {
 	switch name := v.scope.Get("with"); name {
 	case "":
 		list, err := v.timelineSources()
@@ -167,7 +167,7 @@ type locatedFile struct {
 	fs   *space.FS
 	path string
 	// photo is zero unless the file is someone else's.
-	photo photos.Photo
+	photo photolib.Photo
 }
 
 // locate returns the file that a path of the request's timeline stands for. It is the only way to

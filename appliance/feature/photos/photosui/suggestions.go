@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/media/photometa"
 	"redhen/provision/text/collation"
@@ -45,7 +45,7 @@ func (v *request) handleSearchPage() error {
 }
 
 // suggestSearches returns the groups of suggestions that are not empty.
-func (v *request) suggestSearches(all *photos.Timeline) []suggestionGroup {
+func (v *request) suggestSearches(all *photolib.Timeline) []suggestionGroup {
 	towns, countries, cameras := map[string]int{}, map[string]int{}, map[string]int{}
 	for place, n := range all.PlaceCounts() {
 		towns[place.Town(v.Translator.Lang())] += n

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/files/filesui"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page/pagetest"
-	"redhen/appliance/feature/files/filesui"
 	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/media/phototest"
 )
@@ -27,7 +27,7 @@ type testEnv struct {
 func newTestEnv(t testing.TB) (*testEnv, *pagetest.Browser) {
 	t.Helper()
 	w := &testEnv{Box: webtest.NewBox(t)}
-	w.pages = &Pages{Library: photos.New(photos.Config{}), SpaceOpener: w, FilePages: filesui.New(filesui.Config{SpaceOpener: w, AccountLister: w, Status: w, MonotonicNow: time.Now})}
+	w.pages = &Pages{Library: photolib.New(photolib.Config{}), SpaceOpener: w, FilePages: filesui.New(filesui.Config{SpaceOpener: w, AccountLister: w, Status: w, MonotonicNow: time.Now})}
 	t.Cleanup(w.pages.FilePages.Close)
 	w.MountRoutes(w.pages.Routes(), w.pages.FilePages.Routes())
 	return w, w.NewBrowser("ada")

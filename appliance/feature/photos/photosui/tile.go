@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/media/filetype"
@@ -69,7 +69,7 @@ func (p *Pages) LoadSummary(q *page.Request) (PhotoSummary, error) {
 	return v.newSummary(all), nil
 }
 
-func (v *request) newSummary(all *photos.Timeline) PhotoSummary {
+func (v *request) newSummary(all *photolib.Timeline) PhotoSummary {
 	g := PhotoSummary{Grid: v.newGrid(all, nil)}
 	for _, ph := range all.ThisWeekInPastYears(v.Now(), maxPastYearPhotos) {
 		s := v.newTile(ph, v.Translator.FormatLongDate(ph.TakenAt))
@@ -80,7 +80,7 @@ func (v *request) newSummary(all *photos.Timeline) PhotoSummary {
 }
 
 // newTile returns the tile for ph. dateText is the photo's formatted date.
-func (v *request) newTile(ph photos.Photo, dateText string) Tile {
+func (v *request) newTile(ph photolib.Photo, dateText string) Tile {
 	_, name := space.Split(ph.Path)
 	s := Tile{
 		ID: "p" + ph.VersionTag, URL: v.withQuery(v.fileURL("/photo", ph.Path)), ThumbnailURL: v.fileURL("/print", ph.Path) + "?v=" + ph.VersionTag,
@@ -107,7 +107,7 @@ func (v *request) newTile(ph photos.Photo, dateText string) Tile {
 
 // DurationText returns the length of a video, such as "0:07" or "1:02:03". It returns "" for a photo,
 // and for a video whose length is unknown.
-func DurationText(ph photos.Photo) string {
+func DurationText(ph photolib.Photo) string {
 	if !ph.IsVideo || ph.Duration <= 0 {
 		return ""
 	}

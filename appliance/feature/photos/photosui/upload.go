@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/feature/files/filesui"
 	"redhen/appliance/feature/photos/places"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/files/filesui"
 	"redhen/appliance/media/photometa"
 	"redhen/raftnode/storage/manifest"
 )

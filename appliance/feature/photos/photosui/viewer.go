@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/files/filesui"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/photos/timeline"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/files/filesui"
 	"redhen/appliance/media/filetype"
 	"redhen/provision/text/collation"
 )
@@ -61,7 +61,7 @@ type adjacentPhoto struct{ URL, ImageURL string }
 // findPhoto returns the timeline of the photos that match the current search, and the index of the
 // requested photo in it. If that photo does not match the search, findPhoto clears the search and
 // returns all photos of its scope, or else the result of widenScope.
-func (v *request) findPhoto() (o *photos.Timeline, i int, err error) {
+func (v *request) findPhoto() (o *photolib.Timeline, i int, err error) {
 	all, err := v.loadTimeline()
 	if err != nil {
 		return nil, 0, err
@@ -85,7 +85,7 @@ func (v *request) findPhoto() (o *photos.Timeline, i int, err error) {
 
 // widenScope makes the source or the section of the requested photo that of the request, and
 // returns its photos.
-func (v *request) widenScope() (*photos.Timeline, error) {
+func (v *request) widenScope() (*photolib.Timeline, error) {
 	if v.isShared(v.path) {
 		v.scope = url.Values{"with": {timeline.SourceOf(v.path)}}
 		return v.loadTimeline()
@@ -103,13 +103,13 @@ func (v *request) widenScope() (*photos.Timeline, error) {
 }
 
 // prefetchAround prepares the full-screen images of the photo at index i and of its neighbours.
-func (v *request) prefetchAround(o *photos.Timeline, i int) {
+func (v *request) prefetchAround(o *photolib.Timeline, i int) {
 	for _, n := range []int{i, i + 1, i - 1} {
 		if n < 0 || n >= o.Len() {
 			continue
 		}
 		if f, err := v.locate(o.At(n).Path); err == nil {
-			v.Library.PrefetchAround(f.fs, 0, 1, func(int) photos.Photo { return photos.Photo{Path: f.path, IsVideo: o.At(n).IsVideo} })
+			v.Library.PrefetchAround(f.fs, 0, 1, func(int) photolib.Photo { return photolib.Photo{Path: f.path, IsVideo: o.At(n).IsVideo} })
 		}
 	}
 }
@@ -158,7 +158,7 @@ func (v *request) handlePhoto() error {
 	return v.Render("photo", page.Page{Title: b.DateText, ActiveTab: "photos", Body: b, IsWide: true, ExtraStylesheet: "gallery.css"})
 }
 
-func (v *request) newViewerData(ph photos.Photo) photoViewerData {
+func (v *request) newViewerData(ph photolib.Photo) photoViewerData {
 	dir, name := space.Split(ph.Path)
 	k, _ := filetype.FromName(name)
 	day := v.Translator.FormatLongDate(ph.TakenAt)
@@ -189,20 +189,20 @@ func (v *request) newViewerData(ph photos.Photo) photoViewerData {
 
 // isShownAsOriginal reports whether the viewer shows the original file, because the image may be
 // animated (GIF) or because only browsers can decode it (AVIF).
-func isShownAsOriginal(ph photos.Photo) bool {
+func isShownAsOriginal(ph photolib.Photo) bool {
 	k, _ := filetype.FromName(ph.Path)
 	return k.MediaType == "image/gif" || k.MediaType == "image/avif"
 }
 
 // fullScreenURL returns the URL of the full-screen image.
-func (v *request) fullScreenURL(ph photos.Photo) string {
+func (v *request) fullScreenURL(ph photolib.Photo) string {
 	if isShownAsOriginal(ph) {
 		return v.fileURL("/get", ph.Path)
 	}
 	return v.fileURL("/screen", ph.Path) + "?v=" + ph.VersionTag
 }
 
-func (v *request) adjacentPhotoAt(o *photos.Timeline, i int) *adjacentPhoto {
+func (v *request) adjacentPhotoAt(o *photolib.Timeline, i int) *adjacentPhoto {
 	if i < 0 || i >= o.Len() {
 		return nil
 	}
@@ -223,7 +223,7 @@ func (v *request) displayPath(path string) string {
 
 // metadataText returns one line with the duration, dimensions and file size of ph, as far as they
 // are known.
-func (v *request) metadataText(ph photos.Photo) string {
+func (v *request) metadataText(ph photolib.Photo) string {
 	var list []string
 	if text := DurationText(ph); text != "" {
 		list = append(list, text)
@@ -247,7 +247,7 @@ func (v *request) handlePhotoAction(f *page.Form) error {
 	}
 	photoURL := v.withQuery(v.fileURL("/photo", ph.Path))
 	if move, ok := v.findMove(f.Get("what")); ok {
-		return v.confirmMove(o, []photos.Photo{ph}, move, v.urlAfterRemoval(o, i), photoURL)
+		return v.confirmMove(o, []photolib.Photo{ph}, move, v.urlAfterRemoval(o, i), photoURL)
 	}
 	switch action := f.Get("what"); {
 	case v.album != nil && (action == "like" || action == "say" || action == "unsay"):
@@ -265,14 +265,14 @@ func (v *request) handlePhotoAction(f *page.Form) error {
 	case action == "rotate":
 		return v.rotatePhoto(ph, f, photoURL)
 	case action == "remove":
-		return v.confirmRemoval(o, []photos.Photo{ph}, v.urlAfterRemoval(o, i), photoURL)
+		return v.confirmRemoval(o, []photolib.Photo{ph}, v.urlAfterRemoval(o, i), photoURL)
 	}
 	return space.ErrNotFound
 }
 
 // urlAfterRemoval returns the URL to show after the photo at index i has been removed: an adjacent
 // photo, or the grid if there is none.
-func (v *request) urlAfterRemoval(o *photos.Timeline, i int) string {
+func (v *request) urlAfterRemoval(o *photolib.Timeline, i int) string {
 	for _, adjacent := range []int{i + 1, i - 1} {
 		if n := v.adjacentPhotoAt(o, adjacent); n != nil {
 			return n.URL
@@ -284,7 +284,7 @@ func (v *request) urlAfterRemoval(o *photos.Timeline, i int) string {
 	return v.withQuery(v.gridURL())
 }
 
-func (v *request) setCaptureDate(ph photos.Photo, f *page.Form, photoURL string) error {
+func (v *request) setCaptureDate(ph photolib.Photo, f *page.Form, photoURL string) error {
 	when, ok := parseDateTaken(f, ph.TakenAt)
 	if !ok {
 		v.RedirectFlash(photoURL, page.Flash{IsError: true, Text: v.Translate("photo.date.wrong")})

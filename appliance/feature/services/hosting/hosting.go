@@ -17,9 +17,9 @@ import (
 	"sync"
 	"time"
 
-	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/lease"
 	"redhen/appliance/feature/services/objects"
+	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/tunnel"
 	"redhen/appliance/public/peerhttp"
 	"redhen/board/container"

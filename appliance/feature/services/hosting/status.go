@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"time"
 
-	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/objects"
+	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/supervisor"
 	"redhen/board/container"
 	"redhen/provision/ident"

@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/lease"
+	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/supervisor"
 	"redhen/appliance/feature/services/tunnel"
 	"redhen/board/container"

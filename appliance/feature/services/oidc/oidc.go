@@ -23,8 +23,8 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/account/revocation"
 	"redhen/appliance/account/vault"
-	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/email"
+	"redhen/appliance/feature/services/service"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )

@@ -11,10 +11,10 @@ import (
 	"slices"
 	"strings"
 
-	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/hosting"
 	"redhen/appliance/feature/services/image"
 	"redhen/appliance/feature/services/preset"
+	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/settingtext"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"

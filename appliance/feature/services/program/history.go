@@ -13,10 +13,10 @@ import (
 	"syscall"
 	"time"
 
-	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/hosting"
 	"redhen/appliance/feature/services/image"
 	"redhen/appliance/feature/services/objects"
+	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/snapshot"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"

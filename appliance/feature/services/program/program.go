@@ -11,8 +11,8 @@ import (
 	"regexp"
 	"time"
 
-	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/hosting"
+	"redhen/appliance/feature/services/service"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/slots"

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/hosting"
+	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/settingtext"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"

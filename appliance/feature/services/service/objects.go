@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"redhen/appliance/feature/services/objects"
 	"redhen/appliance/circle/spaceprovider"
+	"redhen/appliance/feature/services/objects"
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
 	"redhen/provision/sleep"

@@ -19,11 +19,11 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"redhen/appliance/feature/buckets/bucket"
-	"redhen/appliance/feature/services/service"
+	"redhen/appliance/feature/buckets/s3"
 	"redhen/appliance/feature/services/lease"
+	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/tunnel"
 	"redhen/appliance/feature/sitehost/site"
-	"redhen/appliance/feature/buckets/s3"
 	"redhen/appliance/public/peerhttp"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"

@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/buckets/s3/s3test"
 	"redhen/appliance/feature/services/hosting"
 	"redhen/appliance/feature/services/hosting/hostingtest"
-	"redhen/appliance/feature/buckets/s3/s3test"
 	"redhen/appliance/health/status"
 	"redhen/board/container"
 	"redhen/provision/ident"

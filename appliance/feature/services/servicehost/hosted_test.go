@@ -14,11 +14,11 @@ import (
 
 	"redhen/appliance"
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/hosting"
 	"redhen/appliance/feature/services/hosting/hostingtest"
 	"redhen/appliance/feature/services/image"
 	"redhen/appliance/feature/services/image/imagetest"
+	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/snapshot"
 	"redhen/appliance/health/status"
 	"redhen/provision/p2p/p2ptest"

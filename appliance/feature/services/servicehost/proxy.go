@@ -10,8 +10,8 @@ import (
 	"net/netip"
 	"time"
 
-	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/lease"
+	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/sitehost/site"
 	"redhen/appliance/i18n"
 	"redhen/appliance/public/peerhttp"

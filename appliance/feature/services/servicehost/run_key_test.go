@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/buckets/s3/s3test"
 	"redhen/appliance/feature/services/lease"
 	"redhen/appliance/frontend/page/pagetest"
-	"redhen/appliance/feature/buckets/s3/s3test"
 )
 
 func (e *testEnv) sendS3(at *appliancetest.Box, key *lease.Request, method, body string) pagetest.Response {

@@ -12,8 +12,8 @@ import (
 	"strconv"
 	"strings"
 
-	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/preset"
+	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/settingtext"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"

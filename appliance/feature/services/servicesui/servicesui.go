@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/lease"
+	"redhen/appliance/feature/services/service"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"redhen/appliance/feature/sharing/activity"
 	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/sharing/activity"
 	"redhen/appliance/files/audience"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"

@@ -13,13 +13,13 @@ import (
 	"sync"
 	"time"
 
-	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/circle/sharedspace"
+	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/photos/photosui"
+	"redhen/appliance/feature/sharing/linksui"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/recent"
-	"redhen/appliance/feature/sharing/linksui"
-	"redhen/appliance/feature/photos/photosui"
 )
 
 // Templates holds the HTML templates of this package.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/files/filesui"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/files/filesui"
 	"redhen/provision/ident"
 )
 

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"redhen/appliance/feature/albums/album"
-	"redhen/appliance/feature/photos"
-	"redhen/appliance/feature/photos/timeline"
 	"redhen/appliance/circle/sharedspace"
+	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/photos/photolib"
+	"redhen/appliance/feature/photos/timeline"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/media/photometa"
@@ -55,7 +55,7 @@ func (a *albumRequest) renderEditForm(f *page.Form) error {
 		return err
 	}
 	var b editBody
-	b.Order = photos.InAlbumOrder(a.R.Context(), a.fs, o).Order()
+	b.Order = photolib.InAlbumOrder(a.R.Context(), a.fs, o).Order()
 	return a.renderEditPage("album-edit", "album.edit", f, b)
 }
 
@@ -66,7 +66,7 @@ func (a *albumRequest) handleEdit(f *page.Form) error {
 	if !slices.Contains([]timeline.Order{timeline.NewestFirst, timeline.OldestFirst, timeline.RecentlyAdded}, order) {
 		return space.ErrNotFound
 	}
-	err := photos.SetOrder(a.R.Context(), a.fs, order)
+	err := photolib.SetOrder(a.R.Context(), a.fs, order)
 	if err == nil && f.Get("title") != a.Title {
 		err = a.albums.Rename(a.R.Context(), a.UserSession.Account, a.SpaceName, f.Get("title"))
 	}
@@ -95,7 +95,7 @@ func (a *albumRequest) handleSetCover(_ *page.Form) error {
 	if !ok {
 		return space.ErrNotFound
 	}
-	if err := photos.SetCover(a.R.Context(), a.fs, o.At(i).Path); err != nil {
+	if err := photolib.SetCover(a.R.Context(), a.fs, o.At(i).Path); err != nil {
 		return err
 	}
 	a.coverCache.InvalidateUser(a.UserSession.Account)

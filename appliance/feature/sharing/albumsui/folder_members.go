@@ -1,8 +1,8 @@
 package albumsui
 
 import (
-	"redhen/appliance/frontend/page"
 	"redhen/appliance/feature/files/filesui"
+	"redhen/appliance/frontend/page"
 )
 
 // folderMembersBody is the template data of the page that lists who has access to a shared folder.

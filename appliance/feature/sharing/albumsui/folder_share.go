@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/files/filesui"
 	"redhen/appliance/files/audience"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/files/filesui"
 	"redhen/provision/text/collation"
 	"redhen/raftnode/fsm/circlestate"
 )

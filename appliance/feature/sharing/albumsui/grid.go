@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"redhen/appliance/feature/albums/album"
-	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/page"
 	"redhen/appliance/feature/files/filesui"
 	"redhen/appliance/feature/photos/photosui"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
 	"redhen/appliance/media/filetype"
 	"redhen/appliance/media/photometa"
 	"redhen/raftnode/fsm/circlestate"

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"redhen/appliance/feature/albums/album"
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/files/filesui"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/files/filesui"
 	"redhen/raftnode/fsm/catalog"
 )
 
@@ -78,7 +78,7 @@ func (pr *pageRequest) loadCover(ctx context.Context, a album.Album) albumCover 
 		if err != nil || o.Len() == 0 {
 			return albumCover{}, err
 		}
-		cover, _ := photos.Cover(ctx, fs, o)
+		cover, _ := photolib.Cover(ctx, fs, o)
 		info, err := fs.Stat(ctx, cover.Path)
 		return albumCover{o.Len(), info.NodeID, cover.VersionTag}, err
 	})

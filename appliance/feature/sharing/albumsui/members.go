@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/circle/sharedspace"
+	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/files/filesui"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/files/filesui"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )

@@ -7,11 +7,11 @@ import (
 	"slices"
 
 	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/files/filesui"
+	"redhen/appliance/feature/photos/photosui"
 	"redhen/appliance/feature/photos/timeline"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/files/filesui"
-	"redhen/appliance/feature/photos/photosui"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"

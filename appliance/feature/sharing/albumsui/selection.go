@@ -7,11 +7,11 @@ import (
 	"strings"
 	"sync"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
+	"redhen/appliance/feature/photos/photosui"
 	"redhen/appliance/feature/photos/timeline"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/photos/photosui"
 	"redhen/appliance/i18n"
 )
 
@@ -27,7 +27,7 @@ type fileSelection struct {
 	expandedPaths    []string // PickedPaths plus the live videos and raw files of selected photos
 	IsPhotoSelection bool
 	// loadTimeline returns the photo timeline of the space. It loads the timeline at most once.
-	loadTimeline func() (*photos.Timeline, error)
+	loadTimeline func() (*photolib.Timeline, error)
 }
 
 func (pr *pageRequest) parseSelection() (c fileSelection, err error) {
@@ -39,7 +39,7 @@ func (pr *pageRequest) parseSelection() (c fileSelection, err error) {
 	if c.fs, err = pr.photoPages.SpaceOpener.Space(pr.R.Context(), pr.UserSession.Account, c.SpaceName); err != nil {
 		return c, err
 	}
-	c.loadTimeline = sync.OnceValues(func() (*photos.Timeline, error) { return pr.photoPages.Library.LoadTimeline(pr.R.Context(), c.fs) })
+	c.loadTimeline = sync.OnceValues(func() (*photolib.Timeline, error) { return pr.photoPages.Library.LoadTimeline(pr.R.Context(), c.fs) })
 	if len(pr.R.Form["pick"]) > photosui.MaxSelectedPhotos {
 		return c, space.ErrLimitExceeded
 	}

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"unicode"
 
-	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/circle/sharedspace"
-	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/page"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/feature/files/filesui"
 	"redhen/appliance/feature/sharing/linksui"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )

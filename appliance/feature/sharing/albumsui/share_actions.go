@@ -7,12 +7,12 @@ import (
 	"net/url"
 	"slices"
 
-	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/circle/sharedspace"
-	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/page"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/feature/files/filesui"
 	"redhen/appliance/feature/sharing/linksui"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
 	"redhen/raftnode/fsm/circlestate"
 )
 

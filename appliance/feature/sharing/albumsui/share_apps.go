@@ -5,7 +5,7 @@ import (
 	"path"
 	"strings"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/media/filetype"
 	"redhen/appliance/media/photometa"
 )
@@ -31,8 +31,8 @@ func (s *shareSubject) AppShareFiles() (list []appShareFile) {
 		k, _ := filetype.FromName(info.Name)
 		file := appShareFile{escapePath("/get/" + s.SpaceName + info.Path), info.Name, k.MediaType}
 		isCommon := k.MediaType == "image/jpeg" || k.MediaType == "image/png" || k.MediaType == "image/gif"
-		if k.Category == filetype.Image && k.CanThumbnail() && (!isCommon || photos.RotationOf(info).QuarterTurns() != 0) {
-			file = appShareFile{escapePath("/screen/"+s.SpaceName+info.Path) + "?v=" + photos.VersionTag(info), strings.TrimSuffix(info.Name, path.Ext(info.Name)) + ".jpg", "image/jpeg"}
+		if k.Category == filetype.Image && k.CanThumbnail() && (!isCommon || photolib.RotationOf(info).QuarterTurns() != 0) {
+			file = appShareFile{escapePath("/screen/"+s.SpaceName+info.Path) + "?v=" + photolib.VersionTag(info), strings.TrimSuffix(info.Name, path.Ext(info.Name)) + ".jpg", "image/jpeg"}
 		} else {
 			size += info.Size
 		}

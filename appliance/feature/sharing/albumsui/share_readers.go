@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/albums/audiencetext"
 	"redhen/appliance/files/audience"
 	"redhen/appliance/files/space"
-	"redhen/appliance/feature/albums/audiencetext"
 )
 
 // loadCurrentReaders finds the shares, links and partners through which people can already read

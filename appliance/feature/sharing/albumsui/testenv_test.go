@@ -15,15 +15,15 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/devices/connectui"
+	"redhen/appliance/feature/files/filesui"
+	"redhen/appliance/feature/losthouse"
+	"redhen/appliance/feature/photos/photosui"
+	"redhen/appliance/feature/sharing/albumsui"
 	"redhen/appliance/files/trash"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/frontend/web"
-	"redhen/appliance/frontend/web/admin/recoveryui"
-	"redhen/appliance/feature/sharing/albumsui"
-	"redhen/appliance/feature/devices/connectui"
-	"redhen/appliance/feature/files/filesui"
-	"redhen/appliance/feature/photos/photosui"
 	"redhen/appliance/media/phototest"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2ptest"
@@ -69,7 +69,7 @@ func newTestHouse(t *testing.T, b *appliancetest.Box) *testHouse {
 	}, web.Features{
 		FilePages: files, PhotoPages: photos, Routes: []page.Routes{albumsui.New(photos, time.Now).Routes()},
 		ConnectPages:  &connectui.Pages{}, // no test opens these pages
-		RecoveryPages: &recoveryui.Pages{Circle: c, RejoinManager: b.RejoinManager(), StatusReporter: monitor},
+		RecoveryPages: &losthouse.Pages{Circle: c, RejoinManager: b.RejoinManager(), StatusReporter: monitor},
 	})
 	if err != nil {
 		t.Fatal(err)

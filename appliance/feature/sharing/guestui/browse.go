@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strconv"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
+	"redhen/appliance/feature/photos/photosui"
 	"redhen/appliance/feature/photos/timeline"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/photos/photosui"
 	"redhen/appliance/media/filetype"
 	"redhen/appliance/media/photometa"
 	"redhen/provision/text/collation"
@@ -38,8 +38,8 @@ func (gr *guestRequest) handleLandingPage() error {
 
 // photoSequence is an ordered sequence of photos, backed by either a timeline or a slice.
 type photoSequence struct {
-	timeline *photos.Timeline // all photos of an album, or nil
-	list     []photos.Photo   // used if timeline is nil
+	timeline *photolib.Timeline // all photos of an album, or nil
+	list     []photolib.Photo   // used if timeline is nil
 }
 
 func (s photoSequence) len() int {
@@ -56,7 +56,7 @@ func (s photoSequence) order() timeline.Order {
 	return timeline.NewestFirst
 }
 
-func (s photoSequence) at(i int) photos.Photo {
+func (s photoSequence) at(i int) photolib.Photo {
 	if s.timeline != nil {
 		return s.timeline.At(i)
 	}
@@ -67,7 +67,7 @@ func (s photoSequence) index(path string) (int, bool) {
 	if s.timeline != nil {
 		return s.timeline.IndexOf(path)
 	}
-	i := slices.IndexFunc(s.list, func(ph photos.Photo) bool { return ph.Path == path })
+	i := slices.IndexFunc(s.list, func(ph photolib.Photo) bool { return ph.Path == path })
 	return i, i >= 0
 }
 
@@ -81,7 +81,7 @@ func (gr *guestRequest) visibleAlbumPhotos() (r photoSequence, err error) {
 			return err
 		}
 		if gr.linkVisit.AllowView {
-			r.timeline = photos.InAlbumOrder(ctx, gr.linkVisit.SpaceFS(), all)
+			r.timeline = photolib.InAlbumOrder(ctx, gr.linkVisit.SpaceFS(), all)
 			return nil
 		}
 		uploaded, err := gr.linkVisit.GuestUploadPaths(ctx)
@@ -94,9 +94,9 @@ func (gr *guestRequest) visibleAlbumPhotos() (r photoSequence, err error) {
 // photosForPaths returns the photos of the timeline all that include a file at one of paths, in
 // timeline order. One photo can consist of several files, such as identical copies that different
 // people uploaded. Each returned photo refers only to files in paths.
-func photosForPaths(all *photos.Timeline, paths []string) (list []photos.Photo) {
+func photosForPaths(all *photolib.Timeline, paths []string) (list []photolib.Photo) {
 	slices.Sort(paths)
-	byIndex, indexes := map[int]photos.Photo{}, []int{}
+	byIndex, indexes := map[int]photolib.Photo{}, []int{}
 	for _, path := range paths {
 		i, ok := all.IndexOf(path)
 		if _, has := byIndex[i]; !ok || has {
@@ -182,7 +182,7 @@ func displayName(path string) string {
 	return collation.DisplayName(name)
 }
 
-func (gr *guestRequest) photoTile(ph photos.Photo) photosui.Tile {
+func (gr *guestRequest) photoTile(ph photolib.Photo) photosui.Tile {
 	s := photosui.Tile{
 		ID: "p" + ph.VersionTag, URL: gr.fileURL("photo", ph.Path), ThumbnailURL: gr.fileURL("print", ph.Path) + "?v=" + ph.VersionTag, Alt: displayName(ph.Path),
 		AspectClass: photosui.AspectRatioClass(ph.Width, ph.Height), IsVideo: ph.IsVideo, DurationText: photosui.DurationText(ph), IsLivePhoto: ph.IsLive(), ThumbnailPending: !ph.HasThumbnail && !ph.ThumbnailUnavailable,
@@ -212,7 +212,7 @@ func (gr *guestRequest) newListingEntry(info space.Info) listingEntry {
 		l.URL, l.Kind, l.SizeText = gr.fileURL("folder", info.Path), "folder", ""
 	case photometa.IsPhotoOrVideo(info.Name):
 		if l.URL = gr.fileURL("photo", info.Path); k.CanThumbnail() && k.Category == filetype.Image {
-			l.ThumbnailURL = gr.fileURL("print", info.Path) + "?v=" + photos.VersionTag(info)
+			l.ThumbnailURL = gr.fileURL("print", info.Path) + "?v=" + photolib.VersionTag(info)
 		}
 	}
 	return l
@@ -295,7 +295,7 @@ func (gr *guestRequest) siblingPhotos(path string) (r photoSequence, back string
 	}
 	for _, info := range list {
 		if k := photometa.KindOf(info.Name); k != photometa.NotMedia && !info.IsDir {
-			r.list = append(r.list, photos.Photo{Path: info.Path, VersionTag: photos.VersionTag(info), IsVideo: k == photometa.Video})
+			r.list = append(r.list, photolib.Photo{Path: info.Path, VersionTag: photolib.VersionTag(info), IsVideo: k == photometa.Video})
 		}
 	}
 	return r, back, err
@@ -334,7 +334,7 @@ func (gr *guestRequest) renderPhotoViewer(path string) error {
 }
 
 // setVideoFields completes b for a video, a Live Photo or a motion photo.
-func (gr *guestRequest) setVideoFields(b *photoViewerData, ph photos.Photo) {
+func (gr *guestRequest) setVideoFields(b *photoViewerData, ph photolib.Photo) {
 	switch {
 	case ph.IsVideo:
 		k, _ := filetype.FromName(ph.Path)
@@ -351,7 +351,7 @@ func (gr *guestRequest) setVideoFields(b *photoViewerData, ph photos.Photo) {
 
 // fullScreenURL returns the URL of the full-screen image. That is the original file if the image
 // may be animated (GIF) or if only browsers can decode it (AVIF).
-func (gr *guestRequest) fullScreenURL(ph photos.Photo) string {
+func (gr *guestRequest) fullScreenURL(ph photolib.Photo) string {
 	if k, _ := filetype.FromName(ph.Path); k.MediaType == "image/gif" || k.MediaType == "image/avif" {
 		return gr.fileURL("get", ph.Path)
 	}

@@ -3,10 +3,10 @@ package guestui
 import (
 	"errors"
 
+	"redhen/appliance/feature/calendars/collectionfile"
 	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/feature/sharing/sharelink"
 	"redhen/appliance/files/space"
-	"redhen/appliance/feature/calendars/collectionfile"
 	"redhen/appliance/frontend/page"
 )
 

@@ -10,12 +10,12 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/feature/photos"
-	"redhen/appliance/feature/sharing/sharelink"
-	"redhen/appliance/files/thumbnail"
-	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/download"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/photos/photosui"
+	"redhen/appliance/feature/sharing/sharelink"
+	"redhen/appliance/files/space"
+	"redhen/appliance/files/thumbnail"
+	"redhen/appliance/frontend/download"
 	"redhen/appliance/media/filetype"
 	"redhen/appliance/media/redact"
 	"redhen/provision/text/collation"
@@ -77,7 +77,7 @@ func (gr *guestRequest) handleFullScreenImage() error {
 	switch k, _ := filetype.FromName(path); {
 	case err == nil:
 		return gr.writeImage("image/jpeg", jpeg, true)
-	case (errors.Is(err, photos.ErrNoThumbnail) || errors.Is(err, thumbnail.ErrRetryLater)) && k.Category == filetype.Image && k.CanDisplayInline():
+	case (errors.Is(err, photolib.ErrNoThumbnail) || errors.Is(err, thumbnail.ErrRetryLater)) && k.Category == filetype.Image && k.CanDisplayInline():
 		return gr.handleDownload()
 	}
 	return gr.handleThumbnail()

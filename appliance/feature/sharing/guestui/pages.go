@@ -15,7 +15,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/feature/calendars/organizer"
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/sharing/sharelink"
 	"redhen/appliance/files/budget"
 	"redhen/appliance/files/space"
@@ -34,13 +34,13 @@ const PathPrefix = "/s/"
 // Pages serves the guest pages. It is safe for concurrent use.
 type Pages struct {
 	links     *sharelink.Manager
-	library   *photos.Library
+	library   *photolib.Library
 	organizer *organizer.Organizer
 	limits    *visitorLimits
 }
 
 // New returns the guest pages for the given share links. The traffic of visitors is limited by l.
-func New(links *sharelink.Manager, library *photos.Library, o *organizer.Organizer, l *shaper.Shaper) *Pages {
+func New(links *sharelink.Manager, library *photolib.Library, o *organizer.Organizer, l *shaper.Shaper) *Pages {
 	return &Pages{links, library, o, newVisitorLimits(l)}
 }
 

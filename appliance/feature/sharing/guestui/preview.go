@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/photometa"
 )
@@ -39,17 +39,17 @@ func (gr *guestRequest) newLinkPreview() *linkPreview {
 
 // previewPhoto returns the cover of an album, the shared photo, or the first photo of a folder. It
 // returns false if there is none that every visitor may see.
-func (gr *guestRequest) previewPhoto() (photos.Photo, bool) {
+func (gr *guestRequest) previewPhoto() (photolib.Photo, bool) {
 	visit := gr.linkVisit
 	if !visit.AllowView {
-		return photos.Photo{}, false
+		return photolib.Photo{}, false
 	}
 	if visit.SupportsUploads() {
 		all, err := gr.library.LoadTimeline(gr.R.Context(), visit.SpaceFS())
 		if err != nil {
-			return photos.Photo{}, false
+			return photolib.Photo{}, false
 		}
-		ph, ok := photos.Cover(gr.R.Context(), visit.SpaceFS(), all)
+		ph, ok := photolib.Cover(gr.R.Context(), visit.SpaceFS(), all)
 		return ph, ok && visit.IsSharedPath(ph.Path)
 	}
 	list := []space.Info{visit.Target}
@@ -58,9 +58,9 @@ func (gr *guestRequest) previewPhoto() (photos.Photo, bool) {
 	}
 	i := slices.IndexFunc(list, func(info space.Info) bool { return !info.IsDir && photometa.IsPhotoOrVideo(info.Name) })
 	if i < 0 {
-		return photos.Photo{}, false
+		return photolib.Photo{}, false
 	}
-	return photos.Photo{Path: list[i].Path, VersionTag: photos.VersionTag(list[i])}, true
+	return photolib.Photo{Path: list[i].Path, VersionTag: photolib.VersionTag(list[i])}, true
 }
 
 // handlePreviewImage serves the image of the link's preview. Its URL names no file, so a photo that
@@ -75,11 +75,11 @@ func (gr *guestRequest) handlePreviewImage() error {
 	var jpeg []byte
 	err := gr.limits.browseSlots.Do(ctx, func() (err error) {
 		if jpeg, err = gr.library.GeneratedThumbnail(ctx, gr.linkVisit.SpaceFS(), ph.Path); err == nil {
-			jpeg, err = photos.LinkPreview(jpeg)
+			jpeg, err = photolib.LinkPreview(jpeg)
 		}
 		return err
 	})
-	if errors.Is(err, photos.ErrNoThumbnail) {
+	if errors.Is(err, photolib.ErrNoThumbnail) {
 		return space.ErrNotFound
 	} else if err != nil {
 		return err

@@ -7,8 +7,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/circle/sharedspace"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/feature/sharing/sharelink"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"

@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/sharing/guestui"
 	"redhen/appliance/feature/sharing/sharelink"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/sharing/guestui"
 	"redhen/provision/p2p/localname"
 	"redhen/provision/pair/qr"
 	"redhen/provision/text/collation"

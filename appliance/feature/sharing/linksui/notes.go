@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
+	"redhen/appliance/feature/albums/audiencetext"
 	"redhen/appliance/feature/sharing/sharelink"
 	"redhen/appliance/files/space"
-	"redhen/appliance/feature/albums/audiencetext"
 )
 
 // describeSideEffects says what a link to a folder exposes that its creator may not expect. For a

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"redhen/appliance/feature/sharing/activity"
 	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/feature/calendars/organizer"
+	"redhen/appliance/feature/sharing/activity"
 	"redhen/appliance/frontend/page"
 )
 

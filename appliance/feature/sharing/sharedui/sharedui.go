@@ -6,13 +6,13 @@ package sharedui
 import (
 	"embed"
 
+	"redhen/appliance/feature/calendars/calendarui"
+	"redhen/appliance/feature/photos/photosui"
 	"redhen/appliance/feature/sharing/activity"
 	"redhen/appliance/feature/sharing/activity/dailymail"
-	"redhen/appliance/frontend/page"
 	"redhen/appliance/feature/sharing/albumsui"
-	"redhen/appliance/feature/calendars/calendarui"
 	"redhen/appliance/feature/sharing/linksui"
-	"redhen/appliance/feature/photos/photosui"
+	"redhen/appliance/frontend/page"
 )
 
 //go:embed templates

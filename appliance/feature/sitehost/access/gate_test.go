@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/feature/sitehost/access"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/raftnode/fsm/circlestate"
 )
 

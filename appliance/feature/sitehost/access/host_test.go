@@ -17,10 +17,10 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/account/cookie"
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/sitehost/site"
-	"redhen/appliance/frontend/page"
 	"redhen/appliance/feature/sitehost/access"
+	"redhen/appliance/feature/sitehost/site"
 	"redhen/appliance/feature/sitehost/siteloginui"
+	"redhen/appliance/frontend/page"
 	"redhen/appliance/i18n"
 	"redhen/raftnode/fsm/circlestate"
 )

@@ -3,8 +3,8 @@ package siteloginui
 import (
 	"slices"
 
-	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/email"
+	"redhen/appliance/feature/services/service"
 	"redhen/appliance/frontend/page"
 	"redhen/provision/ident"
 )

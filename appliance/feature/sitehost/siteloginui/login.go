@@ -15,9 +15,9 @@ import (
 	"slices"
 	"strings"
 
+	"redhen/appliance/feature/sitehost/access"
 	"redhen/appliance/feature/sitehost/site"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/sitehost/access"
 )
 
 // Templates holds the HTML templates of the pages.

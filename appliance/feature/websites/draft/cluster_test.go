@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/circle/sharedspace"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/feature/sitehost/site"
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"

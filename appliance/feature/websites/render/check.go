@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"redhen/appliance/feature/sitehost/site"
-	"redhen/appliance/files/space"
 	"redhen/appliance/feature/websites/sitecheck"
+	"redhen/appliance/files/space"
 	"redhen/raftnode/fsm/catalog"
 )
 

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"redhen/appliance/feature/sitehost/site"
-	"redhen/appliance/feature/websites/templates"
 	"redhen/appliance/feature/websites/markdown"
+	"redhen/appliance/feature/websites/templates"
 	"redhen/appliance/i18n"
 )
 

@@ -10,9 +10,9 @@ import (
 	"net/http"
 
 	"redhen/appliance/feature/sitehost/site"
+	"redhen/appliance/feature/websites/markdown"
 	"redhen/appliance/feature/websites/templates"
 	"redhen/appliance/files/space"
-	"redhen/appliance/feature/websites/markdown"
 	"redhen/provision/slots"
 )
 

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"redhen/appliance/feature/sharing/linksui"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/sharing/linksui"
 	"redhen/provision/pair/qr"
 	"redhen/raftnode/fsm/circlestate"
 )

@@ -9,12 +9,12 @@ import (
 	"io/fs"
 
 	"redhen/appliance/circle/sharedspace"
+	"redhen/appliance/feature/files/filesui"
 	"redhen/appliance/feature/sitehost/site"
 	"redhen/appliance/feature/websites/draft"
 	"redhen/appliance/feature/websites/templates"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/files/filesui"
 	"redhen/provision/text/collation"
 	"redhen/raftnode/fsm/catalog"
 )

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"redhen/appliance/circle/sharedspace"
-	"redhen/appliance/feature/sitehost/site"
-	"redhen/appliance/files/thumbnail"
-	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/page"
 	"redhen/appliance/feature/sitehost/access"
+	"redhen/appliance/feature/sitehost/site"
 	"redhen/appliance/feature/websites/markdown"
+	"redhen/appliance/files/space"
+	"redhen/appliance/files/thumbnail"
+	"redhen/appliance/frontend/page"
 	"redhen/provision/text/translit"
 	"redhen/raftnode/fsm/catalog"
 )

@@ -5,9 +5,9 @@ import (
 	"context"
 
 	"redhen/appliance/feature/sitehost/site"
+	"redhen/appliance/feature/websites/webxdc"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/websites/webxdc"
 )
 
 // maxListedAuthors is the maximum number of people that the page lists as having made entries in a

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"time"
 
+	"redhen/appliance/feature/websites/markdown"
 	"redhen/appliance/files/budget"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/websites/markdown"
 	"redhen/appliance/i18n/userinput"
 )
 

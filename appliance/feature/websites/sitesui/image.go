@@ -15,8 +15,8 @@ import (
 	"slices"
 	"strings"
 
-	"redhen/appliance/files/thumbnail"
 	"redhen/appliance/files/space"
+	"redhen/appliance/files/thumbnail"
 	"redhen/appliance/frontend/page"
 )
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"redhen/appliance/feature/files/filesui"
 	"redhen/appliance/feature/sitehost/site"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/files/filesui"
 	"redhen/provision/ident"
 	"redhen/provision/text/collation"
 )

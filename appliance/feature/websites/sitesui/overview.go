@@ -5,10 +5,10 @@ import (
 	"html/template"
 	"time"
 
+	"redhen/appliance/feature/sitehost/access"
 	"redhen/appliance/feature/websites/draft"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/sitehost/access"
 	"redhen/raftnode/fsm/circlestate"
 )
 

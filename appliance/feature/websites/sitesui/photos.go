@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
 )
@@ -140,7 +140,7 @@ func (s *siteRequest) storeLibraryPhoto(photoPath string) (pageImage, error) {
 }
 
 func (s *siteRequest) libraryPhotoErrorText(err error) string {
-	if errors.Is(err, photos.ErrNoThumbnail) {
+	if errors.Is(err, photolib.ErrNoThumbnail) {
 		return s.Translate("editor.photos.unreadable")
 	}
 	return s.errorText(err)

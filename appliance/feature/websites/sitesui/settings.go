@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"redhen/appliance/circle/sharedspace"
-	"redhen/appliance/feature/sitehost/site"
 	"redhen/appliance/feature/sitehost/hostnames"
+	"redhen/appliance/feature/sitehost/site"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/i18n"

@@ -15,18 +15,18 @@ import (
 	"slices"
 
 	"redhen/appliance/circle"
-	"redhen/appliance/feature/photos"
 	"redhen/appliance/circle/sharedspace"
+	"redhen/appliance/feature/files/filesui"
+	"redhen/appliance/feature/photos/photolib"
+	"redhen/appliance/feature/sitehost/access"
+	"redhen/appliance/feature/sitehost/hostnames"
 	"redhen/appliance/feature/sitehost/site"
 	"redhen/appliance/feature/websites/draft"
-	"redhen/appliance/feature/sitehost/hostnames"
-	"redhen/appliance/files/thumbnail"
-	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/page"
-	"redhen/appliance/feature/sitehost/access"
 	"redhen/appliance/feature/websites/markdown"
 	"redhen/appliance/feature/websites/render"
-	"redhen/appliance/feature/files/filesui"
+	"redhen/appliance/files/space"
+	"redhen/appliance/files/thumbnail"
+	"redhen/appliance/frontend/page"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -47,7 +47,7 @@ type Config struct {
 	Sites           *site.Sites
 	HostnameManager *hostnames.Manager
 	Thumbnailer     *thumbnail.Generator
-	PhotoLibrary    *photos.Library
+	PhotoLibrary    *photolib.Library
 	DraftPreparer   *draft.Preparer // may be nil
 	SiteRenderer    *render.Renderer
 }

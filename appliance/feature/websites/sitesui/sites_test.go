@@ -12,8 +12,8 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/calendars/organizer"
-	"redhen/appliance/files/thumbnail"
 	"redhen/appliance/files/space"
+	"redhen/appliance/files/thumbnail"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/media/heif/heiftest"
 	"redhen/appliance/media/phototest"

@@ -13,10 +13,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"redhen/appliance/feature/sitehost/site"
-	"redhen/appliance/files/space"
-	"redhen/appliance/files/space/spacetest"
 	"redhen/appliance/feature/websites/render"
 	"redhen/appliance/feature/websites/staticexport"
+	"redhen/appliance/files/space"
+	"redhen/appliance/files/space/spacetest"
 )
 
 type testSite struct{ fs *space.FS }

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"redhen/appliance/feature/sitehost/site"
-	"redhen/appliance/files/thumbnail"
 	"redhen/appliance/files/space"
+	"redhen/appliance/files/thumbnail"
 )
 
 const appFilesDir = site.DataDir + "/files/"

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"redhen/appliance/feature/sitehost/site"
-	"redhen/appliance/files/thumbnail"
 	"redhen/appliance/files/space"
+	"redhen/appliance/files/thumbnail"
 	"redhen/provision/ident"
 	"redhen/provision/lru"
 )

@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"redhen/appliance/circle"
+	"redhen/appliance/feature/backups/backup"
+	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/appliance/i18n/usererror"
-	"redhen/appliance/feature/backups/backup"
-	"redhen/appliance/feature/backups/format"
 	"redhen/provision/ident"
 )
 

@@ -5,10 +5,10 @@ import (
 	"context"
 	"slices"
 
-	"redhen/appliance/frontend/api"
-	"redhen/appliance/i18n"
 	"redhen/appliance/feature/backups/backup"
 	"redhen/appliance/feature/backups/usb"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
 )
 
 // BackupDisks chooses the USB disks that receive backups.

@@ -6,9 +6,9 @@ import (
 
 	"redhen/appliance/account/audit"
 	"redhen/appliance/circle"
+	"redhen/appliance/feature/files/export"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
-	"redhen/appliance/feature/files/export"
 	"redhen/appliance/i18n/usererror"
 )
 

@@ -6,11 +6,11 @@ import (
 	"net/http"
 	"strings"
 
+	"redhen/appliance/feature/backups/partner"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/appliance/i18n/usererror"
-	"redhen/appliance/feature/backups/partner"
 	"redhen/provision/pair/ticket"
 )
 

@@ -10,10 +10,10 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
+	"redhen/appliance/feature/backups/partner"
 	"redhen/appliance/feature/gifts/giftcard"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
-	"redhen/appliance/feature/backups/partner"
 	"redhen/images/disk/flash"
 	"redhen/provision/bootconfig"
 )

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"redhen/appliance/account/audit"
-	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/hosting"
 	"redhen/appliance/feature/services/program"
+	"redhen/appliance/feature/services/service"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
 )

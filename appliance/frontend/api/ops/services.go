@@ -7,8 +7,8 @@ import (
 	"redhen/appliance/account/audit"
 	"redhen/appliance/circle"
 	"redhen/appliance/feature/services/service"
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/feature/services/servicehost"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 )

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/photos/thumbstore"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/media/photometa"
@@ -77,7 +77,7 @@ func writeSamplePhotos(t *testing.T) (dir string) {
 func getFullScreenImage(t *testing.T, browser *http.Client, address string) []byte {
 	var body bytes.Buffer
 	must(t, httpGet(browser, address, &body))
-	if size, err := jpeg.DecodeConfig(bytes.NewReader(body.Bytes())); err != nil || size.Width != photos.FullScreenLongSidePixels {
+	if size, err := jpeg.DecodeConfig(bytes.NewReader(body.Bytes())); err != nil || size.Width != photolib.FullScreenLongSidePixels {
 		t.Fatalf("%s is %d pixels wide: %v", address, size.Width, err)
 	}
 	return body.Bytes()
@@ -85,7 +85,7 @@ func getFullScreenImage(t *testing.T, browser *http.Client, address string) []by
 
 // libvipsCPUTime returns the CPU time in which libvips makes an image of the same size and quality.
 func libvipsCPUTime(t *testing.T, path string) time.Duration {
-	cmd := exec.Command("vipsthumbnail", path, "--size", fmt.Sprint(photos.FullScreenLongSidePixels), "-o", path+".jpg[Q=80,strip]")
+	cmd := exec.Command("vipsthumbnail", path, "--size", fmt.Sprint(photolib.FullScreenLongSidePixels), "-o", path+".jpg[Q=80,strip]")
 	must(t, cmd.Run())
 	return cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 }

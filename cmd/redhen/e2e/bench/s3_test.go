@@ -23,8 +23,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/feature/buckets/s3/s3test"
+	"redhen/appliance/frontend/api"
 	"redhen/provision/statedir"
 	"redhen/raftnode/raftnodetest"
 )

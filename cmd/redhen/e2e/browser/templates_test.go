@@ -13,10 +13,10 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"redhen/appliance/feature/sitehost/site"
+	"redhen/appliance/feature/websites/render"
 	"redhen/appliance/feature/websites/templatestest"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
-	"redhen/appliance/feature/websites/render"
 	"redhen/appliance/i18n"
 )
 

@@ -17,11 +17,11 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"redhen/appliance/feature/sitehost/site"
+	"redhen/appliance/feature/websites/render"
 	"redhen/appliance/feature/websites/templates"
+	"redhen/appliance/feature/websites/webxdc"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
-	"redhen/appliance/feature/websites/render"
-	"redhen/appliance/feature/websites/webxdc"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/testtier/testkit"

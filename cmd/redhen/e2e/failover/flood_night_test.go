@@ -25,9 +25,9 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/feature/buckets/s3/s3test"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page/pagetest"
-	"redhen/appliance/feature/buckets/s3/s3test"
 	"redhen/provision/stall"
 )
 

@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/image/imagetest"
+	"redhen/appliance/feature/services/service"
 )
 
 // serveFossil serves a repository to which everybody may push.

@@ -17,8 +17,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/feature/services/oidc"
+	"redhen/appliance/frontend/api"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/cmd/redhen/e2e/chromium"
 	"redhen/cmd/redhen/e2e/webdriver"

@@ -20,10 +20,10 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/feature/buckets/s3/s3test"
 	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/tunnel"
 	"redhen/appliance/frontend/api"
-	"redhen/appliance/feature/buckets/s3/s3test"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/cmd/redhen/e2e/publicname"
 	"redhen/provision/testtier/testkit"

@@ -5,10 +5,10 @@ import (
 	"fmt"
 
 	"redhen/appliance/account"
-	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/circle/spaceprovider"
-	"redhen/appliance/files/space"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/feature/apps/nextcloud/mounts"
+	"redhen/appliance/files/space"
 	"redhen/provision/ident"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"

@@ -9,8 +9,8 @@ import (
 	"fmt"
 
 	"redhen/appliance/account"
-	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/circle/spaceprovider"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/feature/apps/nextcloud"
 	"redhen/provision/ident"
 	"redhen/raftnode"

@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"redhen/appliance/circle/spaceprovider"
-	"redhen/appliance/files/space"
 	"redhen/appliance/feature/apps/nextcloud/syncguard"
+	"redhen/appliance/files/space"
 	"redhen/raftnode"
 )
 

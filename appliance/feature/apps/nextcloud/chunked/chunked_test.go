@@ -13,10 +13,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"redhen/appliance/feature/apps/nextcloud/chunked"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
 	"redhen/appliance/files/upload"
-	"redhen/appliance/feature/apps/nextcloud/chunked"
 	"redhen/raftnode/storage/manifest"
 )
 

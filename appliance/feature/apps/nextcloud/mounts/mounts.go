@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/text/cases"
 
-	"redhen/appliance/files/space"
 	"redhen/appliance/feature/apps/nextcloud/syncguard"
+	"redhen/appliance/files/space"
 	"redhen/provision/ident"
 )
 

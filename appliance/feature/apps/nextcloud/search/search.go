@@ -14,10 +14,10 @@ import (
 	"strconv"
 	"strings"
 
+	"redhen/appliance/feature/apps/nextcloud/mounts"
 	"redhen/appliance/files/audience"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/dav/davxml"
-	"redhen/appliance/feature/apps/nextcloud/mounts"
 	"redhen/appliance/media/photometa"
 	"redhen/raftnode/fsm/catalog"
 )

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/appliance/files/space"
 	"redhen/appliance/feature/apps/nextcloud/syncguard"
+	"redhen/appliance/files/space"
 )
 
 // fakeHouse is a fake ReadState, which reports the writes that a box has. Each write is one letter,

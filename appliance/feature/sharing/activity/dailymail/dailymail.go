@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"redhen/appliance/account/vault"
-	"redhen/appliance/feature/sharing/activity"
 	"redhen/appliance/circle/sharedspace"
+	"redhen/appliance/feature/sharing/activity"
 	"redhen/appliance/files/space"
 	"redhen/appliance/health/alert"
 	"redhen/appliance/health/mail"

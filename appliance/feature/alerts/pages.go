@@ -1,0 +1,200 @@
+// Package alertui serves the alert settings page. Users set the email address at which they receive
+// alerts. Keepers also configure the circle's mail server and create a password for the metrics
+// endpoint, for use by a monitoring system.
+package alerts
+
+import (
+	"cmp"
+	"context"
+	"embed"
+	"errors"
+	"slices"
+
+	"redhen/appliance/account"
+	"redhen/appliance/account/vault"
+	"redhen/appliance/circle"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/alert"
+	"redhen/appliance/health/mail"
+	"redhen/appliance/health/status"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// Templates holds the HTML templates of this package.
+//
+//go:embed templates
+var Templates embed.FS
+
+// Path is the URL path of the alert settings page.
+const Path = "/me/tell"
+
+// Pages serves the alert settings page. All fields are required.
+type Pages struct {
+	Notifier *alert.Notifier
+	Circle   *circle.Circle
+}
+
+// Routes returns the handlers and templates of the pages.
+func (p *Pages) Routes() page.Routes {
+	return page.Routes{Templates: Templates, Cards: page.Cards{page.CardsOther: p.mailCards}, Authenticated: map[string]page.Handler{
+		"GET " + Path:           func(q *page.Request) error { return p.renderSettings(q, q.NewForm(), settingsBody{}) },
+		"POST " + Path:          page.WithCommitTimeout(page.WithForm(p.handleSetEmailAddress)),
+		"POST " + Path + "/try": p.handleSendTestMail,
+	}, Keeper: map[string]page.Handler{
+		"POST " + Path + "/server":  page.WithForm(p.handleSetMailServer),
+		"POST " + Path + "/stop":    page.WithCommitTimeout(p.handleRemoveMailServer),
+		"GET " + metricsPath:        func(q *page.Request) error { return p.renderMetrics(q, "") },
+		"POST " + Path + "/figures": page.WithCommitTimeout(page.WithForm(p.handleMetricsPassword)),
+	}}
+}
+
+// settingsBody is the template data of the alert settings page.
+type settingsBody struct {
+	FailedForm       string // the form that has an error: "address" or "server"
+	IsKeeper         bool
+	EmailAddress     string
+	AppPasswordCount int
+	// These fields describe the circle's mail server. SenderAddress is empty if no server is
+	// configured.
+	SenderAddress, MailServerAddress, MailServerLogin, RootCAs, ConfiguredBy string
+	MailProblem                                                              string
+}
+
+func (p *Pages) renderSettings(q *page.Request, f *page.Form, b settingsBody) error {
+	server, err := p.Notifier.MailSettings()
+	if errors.Is(err, vault.ErrSecretNotReceived) {
+		title := q.Translate("tell.title")
+		return q.Render("message", page.Page{Title: title, ActiveTab: "more", Body: page.Message{Title: title, Text: q.Translate("tell.locked"), Link: "/me", LinkText: q.Translate("back.me")}})
+	}
+	to, addressErr := p.Notifier.Contact(q.UserSession.Account)
+	accounts, accountsErr := p.Circle.Accounts()
+	if err = errors.Join(err, addressErr, accountsErr); err != nil {
+		return err
+	}
+	for _, acc := range accounts {
+		if acc.ID == q.UserSession.Account {
+			b.AppPasswordCount = len(slices.DeleteFunc(acc.AppPasswords, func(p circlestate.AppPassword) bool { return !p.IsPassword() }))
+		}
+	}
+	b.IsKeeper, b.EmailAddress, b.SenderAddress, b.ConfiguredBy = q.IsKeeper(), to.EmailAddress, server.FromAddress, account.DisplayNames(accounts)[server.ConfiguredBy]
+	if cards := p.mailCards(q, status.Report{}); cards != nil {
+		b.MailProblem = cards[0].Text
+	}
+	if b.IsKeeper && server.FromAddress != "" {
+		b.MailServerAddress, b.MailServerLogin, b.RootCAs = server.HostPort(), server.Login, server.RootCertsPEM
+	}
+	return q.Render("tell", page.Page{Title: q.Translate("tell.title"), ActiveTab: "more", Form: f, Body: b})
+}
+
+// describeMailFailure returns the translated explanation of a mail delivery failure, followed by
+// the server's own reply.
+func describeMailFailure(q *page.Request, failure mail.Failure) string {
+	text := q.Translate(cmp.Or(map[mail.FailureReason]string{
+		mail.ErrServerUnreachable: "tell.why.unreached", mail.ErrUntrustedCertificate: "tell.why.untrusted", mail.ErrTLSUnavailable: "tell.why.unlocked",
+		mail.ErrLoginRejected: "tell.why.login", mail.ErrSenderRejected: "tell.why.sender", mail.ErrRecipientRejected: "tell.why.reader",
+		mail.ErrPasswordLoginDisabled: "tell.why.no-passwords",
+	}[failure.Reason], "tell.why.refused"))
+	if failure.Reply != "" {
+		text += " " + q.Translate("tell.why.reply", "reply", failure.Reply)
+	}
+	return text
+}
+
+// describeTestMailError returns the translated reason why a test email was not sent. The result ok
+// is false if err is unrelated to sending mail.
+func describeTestMailError(q *page.Request, err error) (text string, ok bool) {
+	switch failure := mail.FailureOf(err); {
+	case failure.Reason != "":
+		q.Logger.Info("cannot send test mail", "err", err)
+		return describeMailFailure(q, failure), true
+	case errors.Is(err, alert.ErrTooManyTestMails):
+		return q.Translate("tell.often"), true
+	case errors.Is(err, alert.ErrNoMailServer):
+		return q.Translate("tell.server.none"), true
+	}
+	return "", false
+}
+
+func (p *Pages) handleSetEmailAddress(q *page.Request, f *page.Form) error {
+	switch err := p.Notifier.SetEmailAddress(q.R.Context(), q.UserSession.Account, f.Get("mail")); {
+	case errors.Is(err, mail.ErrInvalidAddress):
+		f.AddError("mail", "tell.wrong.address")
+		return p.renderSettings(q, f, settingsBody{FailedForm: "address"})
+	case err != nil:
+		return err
+	}
+	q.WaitUntilVisible(func(context.Context) bool {
+		to, _ := p.Notifier.Contact(q.UserSession.Account)
+		want, _ := mail.CleanAddress(f.Get("mail"))
+		return to.EmailAddress == want
+	})
+	flash := page.Flash{Text: q.Translate("tell.address.done")}
+	if server, _ := p.Notifier.MailSettings(); f.Get("mail") == "" {
+		flash.Text = q.Translate("tell.address.none")
+	} else if server.Host == "" {
+		flash.Details = []string{q.Translate("tell.server.none")}
+	}
+	q.RedirectFlash(Path, flash)
+	return nil
+}
+
+func (p *Pages) handleSendTestMail(q *page.Request) error {
+	err := p.Notifier.SendTestMail(q.R.Context(), q.UserSession.Account)
+	flash := page.Flash{Text: q.Translate("tell.tried")}
+	if text, ok := describeTestMailError(q, err); ok {
+		flash = page.Flash{Text: q.Translate("tell.untried"), Details: []string{text}, IsError: true}
+	} else if err != nil {
+		return err
+	}
+	q.RedirectFlash(Path, flash)
+	return nil
+}
+
+// handleSetMailServer configures the circle's mail server. The mail password must be entered again
+// each time. Otherwise a keeper could have the stored password of another keeper sent to a server
+// under their own control.
+func (p *Pages) handleSetMailServer(q *page.Request, f *page.Form) error {
+	s, err := mail.NewServer(f.Get("mail-server"), f.Get("mail-from"), f.Get("mail-login"), f.Get("mail-password"), f.Get("mail-roots"))
+	if err == nil {
+		err = p.Notifier.SetMailServer(q.R.Context(), q.UserSession.Account, s)
+	}
+	switch text, ok := describeTestMailError(q, err); {
+	case err == nil:
+		q.RedirectFlash(Path, page.Flash{Text: q.Translate("tell.server.done"), Details: []string{q.Translate("tell.tried")}})
+		return nil
+	case ok:
+		f.Error = text + " " + q.Translate("tell.unchanged")
+	case errors.Is(err, mail.ErrInvalidAddress):
+		f.AddError("mail-from", "tell.wrong.address")
+	case errors.Is(err, mail.ErrInvalidServerName):
+		f.AddError("mail-server", "tell.wrong.server")
+	case errors.Is(err, mail.ErrInvalidRootCerts):
+		f.AddError("mail-roots", "tell.wrong.roots")
+	default:
+		return err
+	}
+	return p.renderSettings(q, f, settingsBody{FailedForm: "server"})
+}
+
+func (p *Pages) handleRemoveMailServer(q *page.Request) error {
+	if err := p.Notifier.RemoveMailServer(q.R.Context()); err != nil {
+		return err
+	}
+	return q.RedirectWithMessage(Path, q.Translate("tell.server.stopped"))
+}
+
+// mailCards returns a card if alert emails cannot be sent, or if the password of the sending mailbox
+// is known outside the circle.
+func (p *Pages) mailCards(q *page.Request, _ status.Report) []page.ActionCard {
+	card := page.ActionCard{Key: "mail", ButtonPath: Path, ButtonLabel: q.Translate("tell.mend")}
+	if server, err := p.Notifier.MailSettings(); err != nil || server.Host == "" {
+		return nil
+	} else if q.IsKeeper() && p.Notifier.IsPasswordExposed(server) {
+		card.Heading, card.Text = q.Translate("tell.exposed"), q.Translate("tell.exposed.text", "address", server.FromAddress)
+	} else if failure := p.Notifier.DeliveryFailure(q.UserSession.Account); failure.Reason != "" {
+		card.Heading, card.Text = q.Translate("tell.undelivered"), q.Translate("tell.undelivered.text")+" "+describeMailFailure(q, failure)
+	} else {
+		return nil
+	}
+	return []page.ActionCard{card}
+}

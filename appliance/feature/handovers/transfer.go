@@ -1,0 +1,92 @@
+package handovers
+
+import (
+	"redhen/appliance/feature/handovers/handover"
+	"redhen/appliance/frontend/page"
+)
+
+// transferBody is the template data of the page for a pending transfer of a box or a keeper's key,
+// including the actions that the current user can take.
+type transferBody struct {
+	signingBlocker
+	ID, Heading, ProgressText, SignedBy string
+	Warnings                            []string // what the user should know before signing
+	SignLabel, CancelLabel              string   // empty if the user does not get that button
+}
+
+func (p *Pages) renderTransfer(q *page.Request, f *page.Form) error {
+	s, err := p.HandoverManager.State()
+	if err != nil {
+		return err
+	}
+	m, ok := s.FindTransfer(q.R.FormValue("which"))
+	if !ok {
+		return q.RedirectWithMessage("/keepers", q.Translate("torch.no.over"))
+	}
+	me := q.UserSession.Account
+	body := transferBody{ID: m.ID, Heading: m.Heading(q.Translator, me), ProgressText: m.DescribeProgress(q.Translator, me, q.Now()), SignedBy: handover.FormatUserNames(q.Translator, m.SignedBy)}
+	switch {
+	case m.NeedsSignatureFrom(me):
+		body.signingBlocker = p.findSigningBlocker(q, s, m.Kind)
+		body.Warnings, body.SignLabel = signingPrompt(q, m)
+		body.CancelLabel = q.Translate("torch.say-no")
+	case m.PasswordResetHelper.ID == me:
+		body.Warnings = []string{q.Translate("torch.no.helper", "name", m.NewKeeper.Name)}
+	case s.IsInvolved(m, me):
+		body.CancelLabel = q.Translate("torch.take-back")
+	}
+	return q.Render("keepers-matter", page.Page{Title: q.Translate("torch.title"), ActiveTab: "more", Form: f, Body: body, ExtraStylesheet: "keepers.css"})
+}
+
+// signingPrompt returns what the current user should know before signing m, a pending transfer of a
+// box or replacement of a keeper's key. It also returns the label of the button that signs it.
+func signingPrompt(q *page.Request, m handover.PendingTransfer) (warnings []string, signLabel string) {
+	args := []any{"from", m.OldKeeper.Name, "to", m.NewKeeper.Name, "helper", m.PasswordResetHelper.Name}
+	switch {
+	case m.NewKeeper.ID == q.UserSession.Account:
+		return []string{q.Translate("torch.ask.take"), q.Translate("torch.ask.take.files")}, q.Translate("torch.yes.take")
+	case m.Kind == handover.KindHandover:
+		return []string{q.Translate("torch.hand.reads")}, q.Translate("torch.hand")
+	case m.Kind == handover.KindInheritance:
+		return []string{q.Translate("torch.ask.inherit", args...), q.Translate("torch.ask.inherit.then", args...)}, q.Translate("torch.yes.inherit")
+	}
+	how := q.Translate("torch.ask.regain.box", args...)
+	if m.PasswordResetHelper.ID != "" {
+		how = q.Translate("torch.ask.regain.helped", args...)
+	}
+	return []string{q.Translate("torch.ask.regain", args...), how}, q.Translate("torch.yes.regain", args...)
+}
+
+func (p *Pages) handleSignTransfer(q *page.Request, f *page.Form, s handover.State) error {
+	m, ok := s.FindTransfer(f.Get("which"))
+	if !ok || !f.Require("password") {
+		return p.renderTransfer(q, f)
+	}
+	remaining, err := p.HandoverManager.Sign(q.R.Context(), q.UserSession.Account, m.ID, f.Get("password"))
+	if err != nil {
+		return renderFormError(q, f, err, p.renderTransfer)
+	}
+	n := page.Flash{Text: q.Translate("torch.signed")}
+	switch args := []any{"to", m.NewKeeper.Name, "place", handover.FormatBoxes(q.Translator, m.Boxes)}; {
+	case remaining > 0 || m.Kind == handover.KindInheritance:
+	case m.Kind == handover.KindRekey:
+		n.Text = q.Translate("torch.done.regain", args...)
+	case m.NewKeeper.ID == q.UserSession.Account:
+		n.Text, n.Details = q.Translate("torch.done.take", args...), []string{q.Translate("torch.done.take.next")}
+		if q.IsKeeperOfThisBox() {
+			n.Link, n.LinkText = "/box", q.Translate("box.title")
+		}
+	}
+	q.RedirectFlash("/keepers", n)
+	return nil
+}
+
+func (p *Pages) handleCancelTransfer(q *page.Request, f *page.Form, s handover.State) error {
+	if _, ok := s.FindTransfer(f.Get("which")); !ok {
+		return p.renderTransfer(q, f) // the transfer may have completed in the meantime
+	}
+	if err := p.HandoverManager.Cancel(q.R.Context(), q.UserSession.Account, f.Get("which")); err != nil {
+		return renderFormError(q, f, err, p.renderTransfer)
+	}
+	return q.RedirectWithMessage("/keepers", q.Translate("torch.done.end"))
+}

@@ -1,0 +1,100 @@
+// Package recoveryui serves the pages about boxes and houses that are permanently lost, and about
+// those that come back. Keepers use the pages to declare a box lost or stolen, to replace it, and
+// to let a removed box rejoin. If too few houses are left for a majority, a keeper can start a
+// takeover, in which the circle continues without the lost houses.
+package losthouse
+
+import (
+	"embed"
+	"slices"
+
+	"redhen/appliance/circle"
+	"redhen/appliance/circle/rejoin"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
+	"redhen/provision/ident"
+)
+
+// Templates holds the HTML templates of this package.
+//
+//go:embed templates
+var Templates embed.FS
+
+// RejoinManager lists removed boxes that ask to rejoin the circle. It also reports forks, in
+// which two groups of houses have each continued the circle without the other. [rejoin.Manager]
+// implements it.
+type RejoinManager interface {
+	PendingRequests() []rejoin.Request
+	// Fork describes the situation in which two groups of houses have each continued the circle
+	// without the other. It returns nil if that has not happened.
+	Fork() *rejoin.Fork
+}
+
+var _ RejoinManager = (*rejoin.Manager)(nil)
+
+// Pages serves the recovery pages.
+type Pages struct {
+	Circle         *circle.Circle
+	RejoinManager  RejoinManager
+	StatusReporter status.Reporter
+}
+
+// Routes returns the handlers and templates of the pages.
+func (p *Pages) Routes() page.Routes {
+	return page.Routes{Templates: Templates, Cards: page.Cards{page.CardsSecurity: p.theftCards, page.CardsOther: p.replacementCards}, Authenticated: map[string]page.Handler{
+		"GET " + ReplacementPath:      p.handleReplacementPage,
+		"GET /live" + ReplacementPath: p.handleLiveReplacement,
+		"GET " + strandedPath:         p.handleStrandedPage,
+		"POST " + strandedPath:        p.handleDismissStranded,
+		"GET /circle/takeover":        page.WithForm(p.renderTakeoverPage),
+		"POST /circle/takeover":       page.WithForm(p.handleTakeover),
+		"GET /circle/sides":           page.WithForm(p.renderForkPage),
+		"POST /circle/sides":          page.WithForm(p.handleChooseSide),
+	}, Keeper: map[string]page.Handler{
+		"GET /circle/gone":        p.handleDeclareLostPage,
+		"POST /circle/gone":       page.WithCommitTimeout(page.WithForm(p.handleDeclareLost)),
+		"GET " + TheftReviewPath:  page.WithForm(p.renderTheftReview),
+		"POST " + TheftReviewPath: page.WithForm(p.handleTheftReview),
+		"GET " + lostBoxesPath:    p.handleLostBoxesPage,
+		"GET /circle/home":        p.handleRejoinRequestsPage,
+		"POST /circle/home":       page.WithCommitTimeout(page.WithForm(p.handleDecideRejoin)),
+	}}
+}
+
+// isPartitioned reports whether too few houses are reachable for the circle to commit anything.
+func isPartitioned(r status.Report) bool {
+	for _, s := range r.Spaces {
+		if s.Name == "" {
+			return s.LacksQuorum
+		}
+	}
+	return false
+}
+
+// handleRejoinRequestsPage lists the boxes that ask to rejoin the circle.
+func (p *Pages) handleRejoinRequestsPage(q *page.Request) error {
+	return q.Render("returns", page.Page{Title: q.Translate("returns.title"), ActiveTab: "more", Body: p.RejoinManager.PendingRequests(), AutoUpdates: true})
+}
+
+// handleDecideRejoin approves or rejects a box's request to rejoin.
+func (p *Pages) handleDecideRejoin(q *page.Request, f *page.Form) error {
+	box, waiting := ident.BoxID(f.Get("which")), p.RejoinManager.PendingRequests()
+	i := slices.IndexFunc(waiting, func(r rejoin.Request) bool { return r.Box == box })
+	if i < 0 {
+		q.RedirectFlash("/circle", q.JoinNoLongerPendingFlash(box))
+		return nil
+	}
+	name, op, key := waiting[i].BoxName, api.RejectBox, "returns.no"
+	if f.Get("say") == "yes" {
+		op, key = api.ApproveBox, "returns.yes"
+	}
+	err := page.Run(q, op, api.PendingBoxRequest{Box: string(box)})
+	if q.IsUnconfirmed(err) {
+		return q.ConfirmAdmission(f, name, "/circle/home")
+	}
+	if err == nil {
+		q.RedirectFlash("/circle", page.Flash{Text: q.Translate(key, "box", name)})
+	}
+	return err
+}

@@ -1,0 +1,47 @@
+package losthouse
+
+import (
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+)
+
+// strandedPath is the page on which users dismiss the warning about their changes that were still
+// waiting at an offline or removed box.
+const strandedPath = "/circle/missing"
+
+func (p *Pages) handleStrandedPage(q *page.Request) error {
+	r, err := p.StatusReporter.Report(q.R.Context())
+	if err != nil {
+		return err
+	}
+	var lines []string
+	spaces, _ := r.StrandedSpacesOf(q.UserSession.Account)
+	for _, s := range spaces {
+		lines = append(lines, i18n.Capitalize(s.Title)+":"+status.DescribeBacklogs(q.Translator, s.Backlogs))
+	}
+	for _, k := range r.Replication {
+		s, _ := r.SpaceByName(k.Name)
+		if c := k.Contributions[q.UserSession.LoginName]; s.OwnerID != q.UserSession.Account && c.HasStrandedWrites() {
+			lines = append(lines, q.Translate("stranded.shared", "space", s.Title)+status.DescribeBacklogs(q.Translator, c.Backlogs))
+		}
+	}
+	return q.Render("stranded", page.Page{Title: q.Translate("stranded.title"), ActiveTab: "more", Body: lines})
+}
+
+// handleDismissStranded dismisses the warning for the spaces that the user owns, and for the user's
+// writes to other spaces.
+func (p *Pages) handleDismissStranded(q *page.Request) error {
+	r, err := p.StatusReporter.Report(q.R.Context())
+	if err != nil {
+		return err
+	}
+	if !r.HasStrandedWritesOf(q.UserSession.LoginName) {
+		return p.handleStrandedPage(q)
+	}
+	if err := page.Run(q, api.DismissStrandedWrites, api.StrandedWritesRequest{Space: q.UserSession.LoginName}); err != nil {
+		return err
+	}
+	return q.RedirectWithMessage("/circle", q.Translate("stranded.done"))
+}

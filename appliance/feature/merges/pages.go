@@ -1,0 +1,131 @@
+// Package mergeui serves the pages that merge two circles into one. The pages preview the effects,
+// collect the consent of all keepers, and show the progress.
+package merges
+
+import (
+	"embed"
+	"errors"
+	"net/http"
+
+	"redhen/appliance/feature/backups/backupui"
+	"redhen/appliance/feature/merges/circlemerge"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/page"
+	"redhen/provision/ident"
+	"redhen/provision/pair"
+	"redhen/provision/pair/ticket"
+)
+
+// Templates holds the HTML templates of this package.
+//
+//go:embed templates
+var Templates embed.FS
+
+// Pages serves the circle merge pages.
+type Pages struct{ Coordinator *circlemerge.Coordinator }
+
+// These are the URL paths of the pages for a circle that merges into another circle.
+const (
+	FormPath          = "/circle/join"
+	mergeProgressPath = "/circle/joining"
+)
+
+// Routes returns the handlers and templates of the pages.
+func (p *Pages) Routes() page.Routes {
+	return page.Routes{Templates: Templates, Cards: page.Cards{page.CardsCircle: p.actionCards}, Sections: ApplicantsSection.From(p.applicants), Authenticated: map[string]page.Handler{
+		"GET " + mergeProgressPath:      p.handleProgressPage,
+		"GET /live" + mergeProgressPath: p.handleLiveProgress,
+	}, Keeper: map[string]page.Handler{
+		"GET " + FormPath:                    p.handleMergeForm,
+		"POST " + FormPath:                   page.WithForm(renderPreview),
+		"POST " + FormPath + "/ask":          page.WithForm(handleProposeMerge),
+		"POST " + mergeProgressPath + "/yes": page.WithForm(p.handleConsent),
+		"POST " + mergeProgressPath + "/no":  handleCancelMerge,
+		"POST /invite/circle/answer":         page.WithForm(handleDecideApplicant),
+	}}
+}
+
+func (p *Pages) handleMergeForm(q *page.Request) error {
+	if p.Coordinator.Status().PendingMerge.IsActive() {
+		q.Redirect(mergeProgressPath)
+		return nil
+	}
+	return renderMergeForm(q, q.NewForm())
+}
+
+func renderMergeForm(q *page.Request, f *page.Form) error {
+	return q.Render("marry", page.Page{Title: q.Translate("marry.title"), ActiveTab: "more", Form: f, Body: q.LocalBoxNames()})
+}
+
+// renderPreview shows what would change if this circle merged into the circle whose invitation
+// ticket the user entered.
+func renderPreview(q *page.Request, f *page.Form) error {
+	if !f.Require("ticket") {
+		return renderMergeForm(q, f)
+	}
+	if _, err := ticket.Parse(f.Get("ticket")); errors.Is(err, ticket.ErrBackupTicket) {
+		http.Redirect(q.W, q.R, backupui.AcceptPath, http.StatusTemporaryRedirect) // repeats the POST
+		return nil
+	}
+	preview, err := page.Do(q, api.PreviewMerge, api.MergeRequest{TicketText: f.Get("ticket")})
+	if err != nil {
+		ticketForm := q.NewFormWithValues(map[string]string{"ticket": f.Get("ticket")})
+		return q.RenderFormError(ticketForm, err, func(f *page.Form) error { return renderMergeForm(q, f) }, "ticket")
+	}
+	return q.Render("marry-brief", page.Page{Title: q.Translate("marry.title"), ActiveTab: "more", Form: f, Body: mergeProgressBody{Preview: &preview, TargetCircleName: preview.TargetCircleName}})
+}
+
+func handleProposeMerge(q *page.Request, f *page.Form) error {
+	if !f.Require("ticket", "password") {
+		return renderPreview(q, f)
+	}
+	err := page.Run(q, api.SignMerge, api.MergeRequest{TicketText: f.Get("ticket"), Password: f.Get("password")})
+	if h, ok := errors.AsType[*circlemerge.RefusedError](err); err == nil || ok && h.ReasonCode == circlemerge.ReasonAlreadyPending { // the form was submitted twice
+		q.Redirect(mergeProgressPath)
+		return nil
+	}
+	return q.RenderFormError(f, err, func(f *page.Form) error { return renderPreview(q, f) }, "password")
+}
+
+// Applicant is a circle that asks to join this one. It is the data of the template "suitor".
+type Applicant struct {
+	pair.AuthenticatedBox
+	Heading          string
+	DescriptionLines []string
+}
+
+// ApplicantsSection names the section of the invitation page that lists each [Applicant].
+const ApplicantsSection page.Section[[]Applicant] = "merge-applicants"
+
+// applicants returns the circles that have asked to merge into this circle and are waiting for a
+// keeper's answer.
+func (p *Pages) applicants(q *page.Request) (list []Applicant) {
+	for _, s := range p.Coordinator.Applicants() {
+		head, lines := s.Describe(q.Translator)
+		list = append(list, Applicant{s.AuthenticatedBox, head, lines})
+	}
+	return list
+}
+
+// handleDecideApplicant records a keeper's approval or rejection of another circle's request to
+// merge into this circle.
+func handleDecideApplicant(q *page.Request, f *page.Form) error {
+	box, approve := ident.BoxID(f.Get("which")), f.Get("say") == "yes"
+	op := api.RejectMergeApplicant
+	if approve {
+		op = api.ApproveMergeApplicant
+	}
+	switch err := page.Run(q, op, api.MergeApplicantRequest{Circle: string(box)}); {
+	case q.IsUnconfirmed(err):
+		return q.RenderConfirmation(f, page.Confirmation{Title: q.Translate("marry.suitor.yes"), Text: q.Translate("admit.merge"), Button: q.Translate("admit.button"), CancelURL: "/invite/box"})
+	case errors.Is(err, pair.ErrNoPendingJoin):
+		q.RedirectFlash("/invite/box", q.JoinNoLongerPendingFlash(box))
+	case err != nil:
+		q.RedirectFlash("/invite/box", page.Flash{Text: q.ErrorMessage(err), IsError: true})
+	case approve:
+		q.RedirectFlash("/circle", page.Flash{Text: q.Translate("marry.answer.yes"), Details: []string{q.Translate("marry.answer.yes.text")}})
+	default:
+		q.RedirectFlash("/invite/box", page.Flash{Text: q.Translate("marry.answer.no")})
+	}
+	return nil
+}

@@ -1,0 +1,48 @@
+package quotas
+
+import (
+	"cmp"
+	"strconv"
+
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/i18n/userinput"
+	"redhen/appliance/public/trafficcap"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+const trafficPagePath = "/box/traffic"
+
+// trafficBody is the template data of the page with the monthly traffic cap.
+type trafficBody struct{ UsageText, CapGB, ResetDay string }
+
+func (p *Pages) renderTrafficPage(q *page.Request, f *page.Form) error {
+	u, err := page.Get(q, api.GetTraffic)
+	if err != nil {
+		return err
+	}
+	body := trafficBody{UsageText: u.Message, ResetDay: strconv.Itoa(u.Since.Day())}
+	if u.CapBytes > 0 {
+		body.CapGB = userinput.Format(q.Translator, u.CapBytes, userinput.Gigabyte)
+	}
+	return q.Render("traffic", page.Page{Title: q.Translate("traffic.title"), ActiveTab: "more", Form: f, Body: body})
+}
+
+func (p *Pages) handleSaveTrafficCap(q *page.Request, f *page.Form) error {
+	rerender := func(f *page.Form) error { return p.renderTrafficPage(q, f) }
+	bytes := f.ParseField("cap", userinput.Size)
+	if bytes != 0 && bytes < trafficcap.MinMonthlyBytes {
+		f.AddError("cap", "traffic.no.too-small")
+	}
+	day, ok := userinput.IntegerInRange(cmp.Or(f.Get("reset-day"), "1"), 1, circlestate.MaxTrafficResetDay, "st", "nd", "rd", "th")
+	if !ok {
+		f.AddError("reset-day", "traffic.no.bad-day")
+	}
+	if f.Failed() {
+		return rerender(f)
+	}
+	if err := page.Run(q, api.SetTrafficCap, api.SetTrafficCapRequest{CapBytes: bytes, ResetDay: day}); err != nil {
+		return q.RenderFormError(f, err, rerender)
+	}
+	return q.RedirectWithMessage(trafficPagePath, q.Translate("traffic.done"))
+}

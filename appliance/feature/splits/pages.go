@@ -1,0 +1,109 @@
+// Package splitui serves the pages that split a circle into two. Keepers sign the split, and each
+// user chooses a side. A box that is excluded from its circle offers to download the files, to
+// continue as a new circle, or to reset the box.
+package splits
+
+import (
+	"embed"
+	"net/url"
+	"time"
+
+	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/splits/circlesplit"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// Templates holds the HTML templates of this package.
+//
+//go:embed templates
+var Templates embed.FS
+
+// Pages serves the circle split pages. All fields are required.
+type Pages struct {
+	SplitManager *circlesplit.Manager
+	Albums       album.Albums
+	// FactoryReset erases the box and responds to the request.
+	FactoryReset page.Handler
+}
+
+// ExcludedPagePath is the URL path of the page of a box that is excluded from its circle.
+const ExcludedPagePath = "/box/out"
+
+const sideChoicePath = "/me/side"
+
+// Routes returns the handlers and templates of the pages.
+func (p *Pages) Routes() page.Routes {
+	return page.Routes{Templates: Templates, Cards: page.Cards{page.CardsSplit: p.actionCards}, Authenticated: map[string]page.Handler{
+		"GET " + ExcludedPagePath: p.withExclusion(p.handleExcludedPage),
+		"GET " + sideChoicePath:   p.handleSideChoicePage,
+		"POST " + sideChoicePath:  page.WithForm(p.handleChooseSide),
+		"GET /circle/part":        page.WithForm(p.handleSplitPage), // a box that has split off has no keepers
+		"GET /live/part":          page.WithForm(p.handleLiveOneSidedData),
+	}, Keeper: map[string]page.Handler{
+		"POST /circle/part":          p.withSplitPreview(p.handleSignSplit),
+		"POST /circle/part/copy":     p.withSplitPreview(handleCopyOneSidedData),
+		"POST /circle/part/withdraw": p.withSplitPreview(handleWithdrawSignature),
+	}, BoxKeeper: map[string]page.Handler{
+		"GET /box/out/own":   p.withExclusion(p.renderNewCirclePage),
+		"POST /box/out/own":  p.withExclusion(p.handleCreateCircle),
+		"GET /box/out/anew":  p.withExclusion(p.renderFactoryResetPage),
+		"POST /box/out/anew": p.withExclusion(p.handleFactoryReset),
+	}}
+}
+
+// sideReminderPeriod is how long after a circle split a user is reminded to choose which group of
+// houses to stay with, if they have not chosen yet.
+const sideReminderPeriod = 30 * 24 * time.Hour
+
+// actionCards returns the cards about circle splits for the current user.
+func (p *Pages) actionCards(q *page.Request, _ status.Report) (list []page.ActionCard) {
+	if exclusion := p.SplitManager.Exclusion(); exclusion != nil {
+		return []page.ActionCard{{Key: "out", Heading: exclusionHeading(q, exclusion), Text: q.Translate("out.call.text"), ButtonPath: ExcludedPagePath, ButtonLabel: q.Translate("out.call"), ReplacedFaultCode: status.CodeThisBoxDeparted}}
+	}
+	for _, o := range p.SplitManager.PendingSplits() {
+		c := page.ActionCard{Key: "part " + splitPreviewPath(o), Heading: q.Translate("part.call", "houses", o.LeavingBoxes.Translate(q.Translator)), ButtonPath: splitPreviewPath(o)}
+		c.Text, c.ButtonLabel = q.Translate("part.signed", "names", circlesplit.FormatUserNames(q.Translator, o.SignedBy))+" "+o.DescribeSigners(q.Translator), q.Translate("part.call.look")
+		if o.NeedsSignatureFrom(q.UserSession.Account) {
+			c.ButtonLabel = q.Translate("deed.answer")
+		}
+		if o.NeedsSignatureFrom(q.UserSession.Account) || o.IsSignedBy(q.UserSession.Account) {
+			list = append(list, c)
+		}
+	}
+	if c, ok := p.sideChoiceCard(q); ok {
+		list = append(list, c)
+	}
+	return list
+}
+
+func (p *Pages) sideChoiceCard(q *page.Request) (c page.ActionCard, ok bool) {
+	s, ok := p.SplitManager.SplitForUser(q.UserSession.Account)
+	otherSide := s.OtherSideBoxes.Translate(q.Translator)
+	switch {
+	case !ok || len(s.OtherSideBoxes) == 0:
+		return c, false
+	case s.ChosenSide == circlestate.StayOnOtherSide:
+		return page.ActionCard{Key: "leaves", Heading: q.Translate("side.leaves", "n", daysUntilRemoval(s)), Text: q.Translate("side.leaves.text", "there", otherSide), ButtonPath: sideChoicePath, ButtonLabel: q.Translate("side.call.undo")}, true
+	case s.ChosenSide != 0 || q.Now().Sub(s.Since) > sideReminderPeriod:
+		return c, false
+	case s.FilesOnlyOnOtherSide:
+		return page.ActionCard{Key: "side", Heading: q.Translate("side.call", "there", otherSide), Text: q.Translate("side.only-there", "there", otherSide), ButtonPath: sideChoicePath, ButtonLabel: q.Translate("side.call.choose")}, true
+	case s.FilesOnlyOnThisSide:
+		return page.ActionCard{Key: "side", Heading: q.Translate("side.call", "there", otherSide), Text: q.Translate("side.only-here", "there", otherSide), ButtonPath: sideChoicePath, ButtonLabel: q.Translate("side.call.choose")}, true
+	}
+	return page.ActionCard{Key: "side", Heading: q.Translate("side.call", "there", otherSide), Text: q.Translate("side.call.text"), ButtonPath: sideChoicePath, ButtonLabel: q.Translate("side.call.choose")}, true
+}
+
+func daysUntilRemoval(s circlesplit.UserSplit) int {
+	return int((s.TimeUntilAccountRemoval + 24*time.Hour - 1) / (24 * time.Hour))
+}
+
+func splitPreviewPath(o circlesplit.Preview) string {
+	boxes := url.Values{}
+	for _, b := range o.LeavingBoxes {
+		boxes.Add("box", string(b.ID))
+	}
+	return "/circle/part?" + boxes.Encode()
+}
