@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/metrics"
 )
 
@@ -20,7 +21,7 @@ func (a *Appliance) withAPI(next http.Handler) http.Handler {
 		case r.URL.Path == "/metrics" && (r.Method == http.MethodGet || r.Method == http.MethodHead) && a.alertNotifier.IsValidMetricsKey(key):
 			forScraper.ServeHTTP(w, r)
 		case r.URL.Path == "/update" && a.releaseManager.Updater != nil:
-			a.releaseManager.Updater.UploadHandler(server.Guard(auth, api.Declaration(api.InstallUpdate))).ServeHTTP(w, r)
+			a.releaseManager.Updater.UploadHandler(server.Guard(auth, api.Declaration(boxapi.InstallUpdate))).ServeHTTP(w, r)
 		default:
 			operations.ServeHTTP(w, r)
 		}

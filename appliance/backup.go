@@ -5,9 +5,9 @@ import (
 	"path/filepath"
 	"time"
 
+	"redhen/appliance/feature/backups"
 	"redhen/appliance/feature/backups/backup"
 	"redhen/appliance/feature/backups/rebuild"
-	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
@@ -43,7 +43,7 @@ func (a *Appliance) Backups() *backup.Service { return a.backups }
 // backupFeature sends encrypted backups of the circle.
 func (a *Appliance) backupFeature() feature {
 	return feature{
-		operations: ops.Backups{Circle: a.circle, Service: a.backups}.Operations(),
+		operations: backups.Backups{Circle: a.circle, Service: a.backups}.Operations(),
 		services:   []service{{name: "backups", run: a.backups.RunSchedule}},
 	}
 }

@@ -3,10 +3,10 @@ package appliance
 import (
 	"path/filepath"
 
+	"redhen/appliance/feature/backups"
 	"redhen/appliance/feature/backups/fetchui"
 	"redhen/appliance/feature/backups/rebuild"
 	"redhen/appliance/feature/files/export"
-	"redhen/appliance/frontend/api/ops"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 )
@@ -22,7 +22,7 @@ func (a *Appliance) backupFetchFeature() feature {
 		LastRestore: rebuild.Records{Vault: a.gateway.Vault}.Get,
 	}
 	return feature{
-		operations: ops.BackupFetches{Circle: a.circle, Fetcher: fetcher, Audit: a.auditLog}.Operations(),
+		operations: backups.BackupFetches{Circle: a.circle, Fetcher: fetcher, Audit: a.auditLog}.Operations(),
 		pages:      a.pagesWithKey(pages),
 		services:   []service{{name: "backup fetches", run: fetcher.Run}},
 	}

@@ -5,16 +5,16 @@ import (
 	"strings"
 
 	"redhen/appliance/docs"
+	"redhen/appliance/feature/buckets"
 	"redhen/appliance/feature/buckets/bucketsui"
 	"redhen/appliance/feature/buckets/s3"
-	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/public/ingress"
 )
 
 // bucketsFeature manages the S3 buckets of the circle.
 func (a *Appliance) bucketsFeature() feature {
 	return feature{
-		operations: ops.Buckets{Circle: a.circle, Buckets: a.Buckets(), Audit: a.auditLog}.Operations(),
+		operations: buckets.Buckets{Circle: a.circle, Buckets: a.Buckets(), Audit: a.auditLog}.Operations(),
 		pages:      a.pagesWithKey(&bucketsui.Pages{Buckets: a.Buckets(), StatusReport: a.statusMonitor.Report}),
 	}
 }

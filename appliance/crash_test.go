@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/degraded"
 )
 
@@ -15,7 +15,7 @@ import (
 func TestServe_ShowsFallbackPageAfterCrashLoop(t *testing.T) {
 	const crashEnvVar = "REDHEN_TEST_DYING"
 	if dir := os.Getenv(crashEnvVar); dir != "" {
-		t.Fatal(Serve(t.Context(), testConfig(dir), func(b api.BoxInfo) error {
+		t.Fatal(Serve(t.Context(), testConfig(dir), func(b boxapi.BoxInfo) error {
 			go func() { panic("a bad byte" + b.DegradedReason.Code + "!") }()
 			return nil
 		}))

@@ -23,6 +23,7 @@ import (
 
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/i18n"
 	"redhen/appliance/system/firstboot"
@@ -98,7 +99,7 @@ func assertDegraded(t *testing.T, dir, webAddr string, code degraded.Code) {
 		}
 	}
 	for _, client := range []*api.Client{api.NewClient(dir), newRemoteClient(webAddr)} {
-		_, err := api.GetStatus.Get(t.Context(), client)
+		_, err := boxapi.GetStatus.Get(t.Context(), client)
 		if e, ok := errors.AsType[*api.Error](err); !ok || e.Code != string(code) {
 			t.Errorf("status: %v, want %s", err, code)
 		}
@@ -180,7 +181,7 @@ func TestDegraded_WithoutKey(t *testing.T) {
 	dir, id := newUsedStateDir(t)
 	removeFiles(t, dir, statedir.KeyFile)
 	b := startBox(t, dir)
-	if now := b.BoxInfo(); now.ID != id || !now.IsClaimed || b.archiveAndReset(b.DegradedReason()) == nil || api.ResetBox.Run(t.Context(), api.NewClient(dir), api.None{}) == nil {
+	if now := b.BoxInfo(); now.ID != id || !now.IsClaimed || b.archiveAndReset(b.DegradedReason()) == nil || boxapi.ResetBox.Run(t.Context(), api.NewClient(dir), api.None{}) == nil {
 		t.Fatalf("not healed, or it begins anew all the same: %+v", now)
 	}
 	waitUntil(t, "the diary tells", func() bool {
@@ -243,7 +244,7 @@ func crawlWebUI(t *testing.T, b *testBox, from ...string) map[string]string {
 }
 
 // startEvents receives the box info each time Serve starts a box or a fallback server.
-type startEvents chan api.BoxInfo
+type startEvents chan boxapi.BoxInfo
 
 func serveInBackground(t *testing.T, dir string, options ...func(*Config)) startEvents {
 	cfg, s := testConfig(dir), make(startEvents, 100)
@@ -253,7 +254,7 @@ func serveInBackground(t *testing.T, dir string, options ...func(*Config)) start
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		defer close(s)
-		if err := Serve(t.Context(), cfg, func(b api.BoxInfo) error { s <- b; return nil }); err != nil {
+		if err := Serve(t.Context(), cfg, func(b boxapi.BoxInfo) error { s <- b; return nil }); err != nil {
 			t.Errorf("serve: %v", err)
 		}
 	})
@@ -261,7 +262,7 @@ func serveInBackground(t *testing.T, dir string, options ...func(*Config)) start
 	return s
 }
 
-func (s startEvents) waitUntilOperational(t *testing.T) api.BoxInfo {
+func (s startEvents) waitUntilOperational(t *testing.T) boxapi.BoxInfo {
 	t.Helper()
 	for timeout := time.After(testTimeout); ; {
 		select {
@@ -353,7 +354,7 @@ func TestServe_ReturnsFatalErrors(t *testing.T) {
 		cfg := testConfig(t.TempDir())
 		change(&cfg)
 		ctx, cancel := context.WithCancel(t.Context())
-		if err := Serve(ctx, cfg, func(api.BoxInfo) error { cancel(); return nil }); err == nil {
+		if err := Serve(ctx, cfg, func(boxapi.BoxInfo) error { cancel(); return nil }); err == nil {
 			t.Errorf("%s: it does not end", name)
 		}
 		cancel()

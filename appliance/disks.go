@@ -4,7 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"redhen/appliance/frontend/api/ops"
+	"redhen/appliance/feature/gifts"
+	"redhen/appliance/feature/maintenance"
 	"redhen/appliance/system/disklock"
 	"redhen/appliance/system/update"
 	"redhen/images/disk/datadisk"
@@ -14,7 +15,7 @@ import (
 
 // sdCardWriter returns the writer that makes SD cards for other boxes by copying the system image
 // from which this box has booted. It returns nil if the box does not run from an SD card.
-func (a *Appliance) sdCardWriter() ops.SDCardWriter {
+func (a *Appliance) sdCardWriter() gifts.SDCardWriter {
 	card, ok := a.cfg.UpdateConfig.SDCardInstallTarget()
 	if !ok {
 		return nil
@@ -30,7 +31,7 @@ type dataDiskManager struct {
 	diskLock *disklock.Manager
 }
 
-var _ ops.DataDiskManager = (*dataDiskManager)(nil)
+var _ maintenance.DataDiskManager = (*dataDiskManager)(nil)
 
 func (a *Appliance) newDataDiskManager() *dataDiskManager {
 	d := &dataDiskManager{updater: a.releaseManager.Updater, diskLock: a.diskLock}
@@ -44,7 +45,7 @@ func (a *Appliance) newDataDiskManager() *dataDiskManager {
 	return d
 }
 
-// FormatAndAssign implements [ops.DataDiskManager].
+// FormatAndAssign implements [maintenance.DataDiskManager].
 func (d *dataDiskManager) FormatAndAssign(ctx context.Context, device, confirmation string) (datadisk.CandidateDisk, error) {
 	if _, err := d.diskLock.KeyForDiskMove(ctx); errors.Is(err, disklock.ErrStillEncrypting) {
 		return datadisk.CandidateDisk{}, &flash.RefusedError{Code: string(datadisk.CodeEncrypting), Message: "This box is still encrypting its files. Nothing was changed. Try again when that has finished."}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/degraded"
 	"redhen/provision/bootconfig"
@@ -47,7 +48,7 @@ func assertDiskFailure(t *testing.T, dir, webAddr string, code degraded.Code) (p
 			t.Errorf("GET %s: %d %s", path, resp.StatusCode, page)
 		}
 	}
-	if api.ResetBox.Run(t.Context(), api.NewClient(dir), api.None{}) == nil {
+	if boxapi.ResetBox.Run(t.Context(), api.NewClient(dir), api.None{}) == nil {
 		t.Error("the box accepts a reset")
 	}
 	return page
@@ -100,7 +101,7 @@ func TestFallback_UsesRememberedState(t *testing.T) {
 	must(t, bootconfig.Save(bootconfig.FileStore(filepath.Join(dir, statedir.BootConfigFile)), settings))
 	b := startBox(t, dir)
 	b.stop(t)
-	s := &supervisor{cfg: testConfig(t.TempDir()), onStarted: func(api.BoxInfo) error { return nil }, remembered: b.rememberState()}
+	s := &supervisor{cfg: testConfig(t.TempDir()), onStarted: func(boxapi.BoxInfo) error { return nil }, remembered: b.rememberState()}
 	must(t, s.cfg.validate())
 	must(t, s.startFallback(t.Context(), degraded.Reason{Code: degraded.CodeDiskDisconnected}, false, nil))
 	defer s.stopFallback()

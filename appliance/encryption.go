@@ -8,7 +8,6 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
 	"redhen/appliance/feature/encryption"
-	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/health/facts"
 	"redhen/appliance/system/disklock"
 	"redhen/appliance/system/disklock/datadir"
@@ -19,7 +18,7 @@ import (
 // encryptionFeature encrypts the disks of the circle's boxes.
 func (a *Appliance) encryptionFeature() feature {
 	return feature{
-		operations: ops.Encryption{Circle: a.circle, Manager: a.diskLock}.Operations(),
+		operations: encryption.Encryption{Circle: a.circle, Manager: a.diskLock}.Operations(),
 		pages:      a.pagesWithKey(&encryption.Pages{Manager: a.diskLock}),
 		services:   []service{{name: "disk lock", run: a.diskLock.Run, restrictedModes: modeAny}},
 	}

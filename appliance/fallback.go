@@ -15,6 +15,7 @@ import (
 
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/api/apiserver"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/frontend/hostguard"
 	"redhen/appliance/frontend/screen"
@@ -122,8 +123,8 @@ func (f *fallbackServer) DegradedReason() degraded.Reason {
 }
 
 // BoxInfo returns the little that is known about the box.
-func (f *fallbackServer) BoxInfo() api.BoxInfo {
-	return api.BoxInfo{WebAddress: f.Addr(), MaxFormatLevel: layout.FormatLevel, DegradedReason: f.DegradedReason()}
+func (f *fallbackServer) BoxInfo() boxapi.BoxInfo {
+	return boxapi.BoxInfo{WebAddress: f.Addr(), MaxFormatLevel: layout.FormatLevel, DegradedReason: f.DegradedReason()}
 }
 
 // screenState lists the addresses of the machine's interfaces, because there is no p2p host to ask.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/eviction"
+	"redhen/appliance/feature/files"
 	"redhen/appliance/feature/files/export"
 	"redhen/appliance/feature/files/filesui"
 	"redhen/appliance/feature/quotas"
@@ -27,8 +28,8 @@ func (a *Appliance) filesFeature() feature {
 		})
 	}
 	return feature{operations: slices.Concat(
-		ops.Files{Circle: a.circle, Spaces: a.spaceProvider, Buckets: a.Buckets(), Export: source, Logger: a.log, Audit: a.auditLog}.Operations(),
-		ops.Rewinds{Service: a.rewindService, Audit: a.auditLog}.Operations(),
+		files.Files{Circle: a.circle, Spaces: a.spaceProvider, Buckets: a.Buckets(), Export: source, Logger: a.log, Audit: a.auditLog}.Operations(),
+		files.Rewinds{Service: a.rewindService, Audit: a.auditLog}.Operations(),
 	)}
 }
 
@@ -37,7 +38,7 @@ func (a *Appliance) quotaFeature() feature {
 	return feature{
 		operations: slices.Concat(
 			ops.Quotas{Circle: a.circle, Status: a.statusMonitor}.Operations(),
-			ops.Traffic{Tracker: a.trafficTracker}.Operations(),
+			quotas.TrafficCaps{Tracker: a.trafficTracker}.Operations(),
 		),
 		pages:    pagesOf(&quotas.Pages{Circle: a.circle, StatusReporter: a.statusMonitor}),
 		services: []service{{name: "traffic cap", run: a.trafficTracker.Run}},

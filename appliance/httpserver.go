@@ -33,6 +33,7 @@ import (
 	"redhen/appliance/feature/sitehost/access"
 	"redhen/appliance/files/integrity"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/frontend/dav"
 	"redhen/appliance/frontend/hostguard"
@@ -250,12 +251,12 @@ func (a *Appliance) delayUntilLogApplied(ctx context.Context, h http.Handler) ht
 }
 
 // BoxInfo returns the identity, addresses and setup state of this box.
-func (a *Appliance) BoxInfo() api.BoxInfo {
-	b := api.BoxInfo{ID: a.boxIdentity.ID, WebAddress: a.Addr(), PeerPort: a.p2pHost.Port(), PeerAddresses: a.p2pHost.Addrs(), MaxFormatLevel: layout.FormatLevel, DegradedReason: a.DegradedReason()}
+func (a *Appliance) BoxInfo() boxapi.BoxInfo {
+	b := boxapi.BoxInfo{ID: a.boxIdentity.ID, WebAddress: a.Addr(), PeerPort: a.p2pHost.Port(), PeerAddresses: a.p2pHost.Addrs(), MaxFormatLevel: layout.FormatLevel, DegradedReason: a.DegradedReason()}
 	if !b.DegradedReason.IsZero() {
 		return b
 	}
-	b.ClaimCode, b.HasPrintedClaimCode, b.FirstBoot = a.claimCode, a.firstBoot.HasClaimCode(), api.NewFirstBootStatus(i18n.English(), a.firstBoot.State())
+	b.ClaimCode, b.HasPrintedClaimCode, b.FirstBoot = a.claimCode, a.firstBoot.HasClaimCode(), boxapi.NewFirstBootStatus(i18n.English(), a.firstBoot.State())
 	if a.firstBoot.IsGift() {
 		b.ClaimCode = "" // a box prepared as a gift accepts only its printed code, not this one
 	}
@@ -283,7 +284,7 @@ func (a *Appliance) checkWebUIServing(ctx context.Context) error {
 	if why := a.DegradedReason(); !why.IsZero() {
 		return fmt.Errorf("the box is degraded: %s", why.Code)
 	}
-	if a.httpListener != nil && api.CheckWebServer(ctx, a.Addr()) != nil {
+	if a.httpListener != nil && boxapi.CheckWebServer(ctx, a.Addr()) != nil {
 		return errWebUINotServing
 	}
 	return nil

@@ -29,7 +29,7 @@ func (a *Appliance) maintenanceFeature() feature {
 		{name: "updates from peers", run: a.releaseManager.RunAutoUpdateFromPeers, restrictedModes: modeUpdateOnly},
 		{name: "self-test", run: a.selfTester.Run},
 	}
-	updates, disks := ops.Updates{Circle: c, Logger: a.log}, ops.DataDisks{Logger: a.log}
+	updates, disks := ops.Updates{Circle: c, Logger: a.log}, maintenance.DataDisks{Logger: a.log}
 	if u := a.releaseManager.Updater; u != nil {
 		updates.Installer, pages.Updater = u, u
 	}
@@ -39,11 +39,11 @@ func (a *Appliance) maintenanceFeature() feature {
 	}
 	a.maintenancePages = pages
 	return feature{pages: pagesOf(pages), services: services, operations: slices.Concat(
-		ops.Addresses{Circle: c}.Operations(),
-		ops.Directories{Host: a.p2pHost, Store: a}.Operations(),
-		ops.Maintenance{Circle: c, Node: a.raftNode, Status: a.statusMonitor, MarkRestored: a.restoreDetector.MarkRestored}.Operations(),
-		ops.Drills{Runner: a.drillRunner}.Operations(),
-		ops.SelfTests{Tester: a.selfTester}.Operations(),
+		maintenance.Addresses{Circle: c}.Operations(),
+		maintenance.Directories{Host: a.p2pHost, Store: a}.Operations(),
+		maintenance.Maintenance{Circle: c, Node: a.raftNode, Status: a.statusMonitor, MarkRestored: a.restoreDetector.MarkRestored}.Operations(),
+		maintenance.Drills{Runner: a.drillRunner}.Operations(),
+		maintenance.SelfTests{Tester: a.selfTester}.Operations(),
 		updates.Operations(),
 		disks.Operations(),
 	)}

@@ -10,6 +10,7 @@ import (
 	"redhen/appliance/feature/handovers"
 	"redhen/appliance/feature/handovers/handover"
 	"redhen/appliance/feature/losthouse"
+	"redhen/appliance/feature/maintenance"
 	"redhen/appliance/feature/merges"
 	"redhen/appliance/feature/merges/circlemerge"
 	"redhen/appliance/feature/splits"
@@ -27,7 +28,7 @@ func (a *Appliance) pairingFeature() feature {
 	return feature{
 		operations: slices.Concat(
 			ops.Pairing{Circle: c, Inviter: c.Inviter(), RejoinManager: a.rejoinManager, Diagnoser: a.p2pHost, RequiredVersionHint: hint}.Operations(),
-			ops.Gifts{Circle: c, Partners: a.partners, SDCardWriter: a.sdCardWriter(), RequiredVersionHint: hint, Logger: a.log}.Operations(),
+			gifts.Gifts{Circle: c, Partners: a.partners, SDCardWriter: a.sdCardWriter(), RequiredVersionHint: hint, Logger: a.log}.Operations(),
 		),
 		pages:    pagesOf(&gifts.Pages{Preparer: c, Flasher: a.sdCardWriter()}),
 		services: []service{{name: "invitations", run: c.Inviter().Run}},
@@ -68,8 +69,9 @@ func (a *Appliance) recoveryFeature() feature {
 	a.pages.RecoveryPages = &losthouse.Pages{Circle: a.circle, RejoinManager: a.rejoinManager, StatusReporter: a.statusMonitor}
 	return feature{
 		operations: slices.Concat(
-			ops.Removals{Circle: a.circle, Retirer: a.circle, Status: a.statusMonitor}.Operations(),
-			ops.Takeovers{Circle: a.circle, Status: a.statusMonitor, RejoinManager: a.rejoinManager}.Operations(),
+			losthouse.Removals{Circle: a.circle, Status: a.statusMonitor}.Operations(),
+			maintenance.Retirement{Circle: a.circle, Retirer: a.circle}.Operations(),
+			losthouse.Takeovers{Circle: a.circle, Status: a.statusMonitor, RejoinManager: a.rejoinManager}.Operations(),
 		),
 		services: []service{
 			{name: "rejoin", run: a.rejoinManager.Run, outlivesRequests: true},
@@ -87,7 +89,7 @@ func (a *Appliance) newSplitManager() *circlesplit.Manager {
 // splitFeature splits a circle in two.
 func (a *Appliance) splitFeature() feature {
 	return feature{
-		operations: ops.Splits{Circle: a.circle, Manager: a.splitManager}.Operations(),
+		operations: splits.Splits{Circle: a.circle, Manager: a.splitManager}.Operations(),
 		pages:      pagesOf(&splits.Pages{SplitManager: a.splitManager, Albums: a.Albums(), FactoryReset: a.maintenancePages.FactoryReset}),
 		services:   []service{{name: "circle split", run: a.splitManager.Run}},
 	}
@@ -108,7 +110,7 @@ func (a *Appliance) openMergeCoordinator() {
 // mergeFeature merges two circles.
 func (a *Appliance) mergeFeature() feature {
 	return feature{
-		operations: ops.Merges{Circle: a.circle, Coordinator: a.mergeCoordinator}.Operations(),
+		operations: merges.Merges{Circle: a.circle, Coordinator: a.mergeCoordinator}.Operations(),
 		pages:      a.pagesWithKey(&merges.Pages{Coordinator: a.mergeCoordinator}),
 		services:   []service{{name: "circle merge", run: a.mergeCoordinator.Run}},
 	}
@@ -140,7 +142,7 @@ func (a *Appliance) handoverFeature() feature {
 	}
 	codes := web.NewClaimPolicy("", 0, nil).WithAltCode(m.CheckPresenceCode)
 	return feature{
-		operations: ops.Handovers{Circle: a.circle, Manager: m}.Operations(),
+		operations: handovers.Handovers{Circle: a.circle, Manager: m}.Operations(),
 		pages:      pagesOf(&handovers.Pages{HandoverManager: m, CodeChecker: codes, IsPresenceCodeShownInTerminal: a.releaseManager.Updater == nil}),
 		services:   []service{{name: "handover", run: m.Run, outlivesRequests: true}},
 	}

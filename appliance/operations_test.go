@@ -8,6 +8,7 @@ import (
 
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/api/apiserver"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/system/disklock"
@@ -32,7 +33,7 @@ func TestOperations_UnlocksOnlyALockedBox(t *testing.T) {
 		{degraded.CodeEncrypting, "/v1/unlock", `{"secret":"sesame"}`, `"encrypting"`},
 	} {
 		reason := degraded.Reason{Code: c.code}
-		system.BoxInfo = func() api.BoxInfo { return api.BoxInfo{DegradedReason: reason} }
+		system.BoxInfo = func() boxapi.BoxInfo { return boxapi.BoxInfo{DegradedReason: reason} }
 		registry := ops.NewRegistry(ops.Config{Restriction: func(context.Context) (api.Modes, error) { return restrictionFor(reason) }})
 		registry.Add(system.Operations()...)
 		w := httptest.NewRecorder()

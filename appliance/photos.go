@@ -5,12 +5,12 @@ import (
 	"io/fs"
 	"path/filepath"
 
+	"redhen/appliance/feature/imports"
 	"redhen/appliance/feature/imports/importer/jobs"
 	"redhen/appliance/feature/imports/importui"
 	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/photos/photosui"
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/frontend/page"
 	"redhen/board/disk"
 	"redhen/board/removable"
@@ -55,7 +55,7 @@ const importMountDir = "/run/redhen/guest"
 // importFeature imports photos. Only a box that runs from its SD card offers disks to import from.
 // On any other machine the disks belong to the administrator.
 func (a *Appliance) importFeature() feature {
-	f := feature{operations: ops.Imports{Circle: a.circle, Spaces: a.spaceProvider, LanguagePrefs: a.languagePrefs, Audit: a.auditLog}.Operations()}
+	f := feature{operations: imports.Imports{Circle: a.circle, Spaces: a.spaceProvider, LanguagePrefs: a.languagePrefs, Audit: a.auditLog}.Operations()}
 	if !a.servesHTTP() || a.boxIdentity.IsKeyless {
 		return f
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/system/reset"
 	"redhen/provision/statedir"
 )
@@ -28,7 +29,7 @@ func TestArchiveAndReset_TakesEffectDuringRetry(t *testing.T) {
 			case 1:
 				return nil, errors.New("not yet")
 			case 3:
-				if err := api.ResetBox.Run(t.Context(), api.NewClient(dir), api.None{}); err != nil {
+				if err := boxapi.ResetBox.Run(t.Context(), api.NewClient(dir), api.None{}); err != nil {
 					t.Error(err)
 				}
 			}
@@ -66,7 +67,7 @@ func TestResetCommand_SuggestedOnlyWhenSocketWorks(t *testing.T) {
 			dir := t.TempDir()
 			must(t, errors.Join(os.MkdirAll(filepath.Join(dir, name, "x"), 0o700), os.WriteFile(filepath.Join(dir, statedir.ChunksDir), nil, 0o600)))
 			offered := func() bool {
-				_, err := api.GetStatus.Get(t.Context(), api.NewClient(dir))
+				_, err := boxapi.GetStatus.Get(t.Context(), api.NewClient(dir))
 				return strings.Contains(err.Error(), "redhen reset")
 			}
 			s := serveInBackground(t, dir)
@@ -75,7 +76,7 @@ func TestResetCommand_SuggestedOnlyWhenSocketWorks(t *testing.T) {
 			}
 			must(t, os.Rename(filepath.Join(dir, name), filepath.Join(t.TempDir(), name)))
 			waitUntil(t, "it is offered", offered)
-			must(t, api.ResetBox.Run(t.Context(), api.NewClient(dir), api.None{}))
+			must(t, boxapi.ResetBox.Run(t.Context(), api.NewClient(dir), api.None{}))
 			s.waitUntilOperational(t)
 		})
 	}

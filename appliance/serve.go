@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/gateway"
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/system/crashlog"
@@ -35,7 +35,7 @@ import (
 //   - Any error stops a release on trial, so that the box rolls back to the previous release.
 //   - The release is too old for the circle. Serve returns release.ErrTooOld when ctx is done, or at
 //     once if HTTP is disabled.
-func Serve(ctx context.Context, cfg Config, started func(api.BoxInfo) error) error {
+func Serve(ctx context.Context, cfg Config, started func(boxapi.BoxInfo) error) error {
 	if err := cfg.validate(); err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func Serve(ctx context.Context, cfg Config, started func(api.BoxInfo) error) err
 // supervisor holds the state of Serve across restarts of the box.
 type supervisor struct {
 	cfg            Config
-	onStarted      func(api.BoxInfo) error
+	onStarted      func(boxapi.BoxInfo) error
 	fallbackServer *fallbackServer  // nil while no fallback server runs
 	stopFallback   func()           // stops the fallback server
 	retryDelay     time.Duration    // the delay before the latest attempt to start the box
@@ -143,7 +143,7 @@ func (s *supervisor) runOnce(ctx context.Context) (degraded.Code, error) {
 
 // notifyStarted calls the started callback. If the configured HTTP port is 0, it also pins the port
 // that was chosen, so that the web UI keeps the reported address across restarts.
-func (s *supervisor) notifyStarted(box api.BoxInfo) error {
+func (s *supervisor) notifyStarted(box boxapi.BoxInfo) error {
 	if _, port, _ := net.SplitHostPort(s.cfg.HTTPAddr); port == "0" {
 		s.cfg.HTTPAddr = box.WebAddress
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/http"
 
+	"redhen/appliance/feature/services"
 	"redhen/appliance/feature/services/email"
 	"redhen/appliance/feature/services/lease"
 	"redhen/appliance/feature/services/oidc"
@@ -13,7 +14,6 @@ import (
 	"redhen/appliance/feature/services/servicesui"
 	"redhen/appliance/feature/sitehost/site"
 	"redhen/appliance/feature/sitehost/siteloginui"
-	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/public/peerhttp"
 	"redhen/provision/ident"
@@ -21,9 +21,9 @@ import (
 
 // servicesFeature connects external programs to the circle, and lets users log in to them.
 func (a *Appliance) servicesFeature() feature {
-	services := ops.Services{Circle: a.circle, Console: a.serviceConsole(), Move: a.serviceHost.Move, Audit: a.auditLog}
+	registry := services.Services{Circle: a.circle, Console: a.serviceConsole(), Move: a.serviceHost.Move, Audit: a.auditLog}
 	f := feature{
-		operations: append(services.Operations(), ops.Programs{Services: services, Manager: a.programManager}.Operations()...),
+		operations: append(registry.Operations(), services.Programs{Services: registry, Manager: a.programManager}.Operations()...),
 		services:   []service{{name: "OpenID Connect key", run: a.oidcProvider.Run}},
 	}
 	isLeader := func(ctx context.Context) bool { return a.gateway.CircleLeader(ctx) == a.boxIdentity.ID }

@@ -12,6 +12,7 @@ import (
 
 	"redhen/appliance/docs"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/gateway"
 	"redhen/appliance/frontend/hostguard"
 	"redhen/appliance/frontend/web/updateonly"
@@ -109,7 +110,7 @@ func (a *Appliance) updateOnlyFrontends() []service {
 	list := []service{a.httpService(a.socketListener, a.apiServer().SocketHandler())}
 	if a.httpListener != nil {
 		auth := a.newPasswordAuthenticator()
-		pages := a.apiServer().NetworkHandler(auth, docs.WithManual(updateonly.NewHandler(a.releaseManager.Updater, a.apiServer().Guard(auth, api.Declaration(api.InstallUpdate)), a.log)))
+		pages := a.apiServer().NetworkHandler(auth, docs.WithManual(updateonly.NewHandler(a.releaseManager.Updater, a.apiServer().Guard(auth, api.Declaration(boxapi.InstallUpdate)), a.log)))
 		pages = a.ownNames().MarkForeign(hostguard.RefuseBrowsers(pages))
 		list = append(list, a.httpService(a.httpListener, gateway.RejectInternetPlaintext(a.withCaptivePortal(pages, a.circle.WasEverClaimed))))
 	}

@@ -6,17 +6,17 @@ import (
 	"redhen/appliance/account/cookie"
 	"redhen/appliance/feature/sitehost/access"
 	"redhen/appliance/feature/sitehost/siteloginui"
+	"redhen/appliance/feature/websites"
 	"redhen/appliance/feature/websites/render"
 	"redhen/appliance/feature/websites/sitesui"
 	"redhen/appliance/feature/websites/webxdc"
-	"redhen/appliance/frontend/api/ops"
 )
 
 // sitesFeature hosts the websites of the circle. A box without its key offers no site editing.
 func (a *Appliance) sitesFeature() feature {
 	shared := a.frontendServices
 	f := feature{
-		operations: ops.Sites{Circle: a.circle, Sites: a.Sites(), Audit: a.auditLog}.Operations(),
+		operations: websites.Sites{Circle: a.circle, Sites: a.Sites(), Audit: a.auditLog}.Operations(),
 		services:   []service{{name: "site drafts", run: shared.draftPreparer.Run, restrictedModes: modeKeyless, outlivesRequests: true}},
 	}
 	if !a.servesHTTP() {

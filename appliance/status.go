@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/health/facts"
 	"redhen/appliance/health/monitor"
@@ -22,6 +22,7 @@ func (a *Appliance) statusFeature() feature {
 	return feature{
 		operations: slices.Concat(
 			a.systemOperations(a.BoxInfo, a.statusIfKnown),
+			ops.Waits{Node: a.raftNode}.Operations(),
 			ops.Status{Circle: a.circle, Source: a.statusMonitor}.Operations(),
 		),
 		services: []service{
@@ -32,7 +33,7 @@ func (a *Appliance) statusFeature() feature {
 }
 
 // systemOperations returns the operations that a box has even if it cannot start.
-func (m *machine) systemOperations(info func() api.BoxInfo, report func(context.Context) status.Report) []ops.Operation {
+func (m *machine) systemOperations(info func() boxapi.BoxInfo, report func(context.Context) status.Report) []ops.Operation {
 	return ops.System{
 		BoxInfo: info, Status: report, Log: m.cfg.SystemLog, Power: m.cfg.Power, Unlock: m.unlock, KeeperNames: m.keeperNames,
 		Reset: func() error { return m.archiveAndReset(info().DegradedReason) },

@@ -12,7 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/feature/files/fileapi"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/systemlog"
 	"redhen/appliance/system/power"
 	"redhen/appliance/system/update"
@@ -38,29 +40,29 @@ func TestSystemAPI_WorksOnBoxThatCannotStart(t *testing.T) {
 	t.Parallel()
 	dir, stopped := t.TempDir(), make(chan power.Action, 1)
 	must(t, os.WriteFile(filepath.Join(dir, statedir.ChunksDir), nil, 0o600))
-	cfg, started := testConfig(dir), make(chan api.BoxInfo)
+	cfg, started := testConfig(dir), make(chan boxapi.BoxInfo)
 	withLogAndPower(stopped)(&cfg)
 	cfg.DegradedRetryDelay = time.Hour
 	go func() { // ends with the test
 		defer close(started)
-		if err := Serve(t.Context(), cfg, func(b api.BoxInfo) error { started <- b; return nil }); err != nil {
+		if err := Serve(t.Context(), cfg, func(b boxapi.BoxInfo) error { started <- b; return nil }); err != nil {
 			t.Error(err)
 		}
 	}()
 	t.Cleanup(func() { <-started })
 	box := <-started
 	client := api.NewClient(dir)
-	if log, err := api.GetSystemLog.Get(t.Context(), client); err != nil || !strings.Contains(log.Text(), "box cannot start") {
+	if log, err := boxapi.GetSystemLog.Get(t.Context(), client); err != nil || !strings.Contains(log.Text(), "box cannot start") {
 		t.Errorf("%v\n%s", err, log.Text())
 	}
 	remote := newRemoteClient(box.WebAddress)
-	if _, err := api.GetSystemLog.Get(t.Context(), remote); err == nil || api.Restart.Run(t.Context(), remote, api.None{}) == nil || len(stopped) > 0 {
+	if _, err := boxapi.GetSystemLog.Get(t.Context(), remote); err == nil || boxapi.Restart.Run(t.Context(), remote, api.None{}) == nil || len(stopped) > 0 {
 		t.Error("a box that cannot check passwords serves the network")
 	}
-	if e, ok := errors.AsType[*api.Error](api.ShutDown.Run(t.Context(), client, api.None{})); !ok || e.Code != api.CodePowerRefused {
+	if e, ok := errors.AsType[*api.Error](boxapi.ShutDown.Run(t.Context(), client, api.None{})); !ok || e.Code != boxapi.CodePowerRefused {
 		t.Errorf("shutdown of an installed box: %v", e)
 	}
-	if err := api.Restart.Run(t.Context(), client, api.None{}); err != nil || len(stopped) != 1 {
+	if err := boxapi.Restart.Run(t.Context(), client, api.None{}); err != nil || len(stopped) != 1 {
 		t.Errorf("no restart: %v", err)
 	}
 }
@@ -76,10 +78,10 @@ func TestSystemPages_WorkOnBoxWithoutKey(t *testing.T) {
 		t.Error("the log needs no login")
 	}
 	remote := newRemoteClient(b.Addr())
-	if log, err := api.GetSystemLog.Get(t.Context(), remote); err != nil || !strings.Contains(log.Text(), "box key is lost") {
+	if log, err := boxapi.GetSystemLog.Get(t.Context(), remote); err != nil || !strings.Contains(log.Text(), "box key is lost") {
 		t.Errorf("the log over the network: %v", err)
 	}
-	if _, err := api.SpaceTree(remote, "anna").List(t.Context(), "/"); err != nil {
+	if _, err := fileapi.SpaceTree(remote, "anna").List(t.Context(), "/"); err != nil {
 		t.Errorf("files over the network: %v", err)
 	}
 	pages := crawlWebUI(t, b, "/login", "/box/log")
@@ -99,7 +101,7 @@ func TestAPI_ExplainsOutdatedReleaseOverTheNetwork(t *testing.T) {
 	var wg sync.WaitGroup
 	wg.Go(func() { a.Run(t.Context()) })
 	t.Cleanup(wg.Wait)
-	_, err = api.GetQuota.Get(t.Context(), newRemoteClient(a.Addr()))
+	_, err = boxapi.GetQuota.Get(t.Context(), newRemoteClient(a.Addr()))
 	if e, ok := errors.AsType[*api.Error](err); !ok || e.Code != "too-old" {
 		t.Errorf("quota: %v", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/images/layout"
 	"redhen/images/update/releaseindex"
@@ -38,7 +39,7 @@ func TestUpdate_FoundAndInstalledByPages(t *testing.T) {
 
 	wantPolicy := func(isPinned, isUnattended bool) {
 		t.Helper()
-		if u, err := api.GetUpdateStatus.Get(t.Context(), api.NewClient(b.cfg.StateDir)); err != nil || u.IsReleasePinned != isPinned || u.IsUnattended != isUnattended {
+		if u, err := boxapi.GetUpdateStatus.Get(t.Context(), api.NewClient(b.cfg.StateDir)); err != nil || u.IsReleasePinned != isPinned || u.IsUnattended != isUnattended {
 			t.Errorf("want pinned %t and unattended %t, got %+v, %v", isPinned, isUnattended, u, err)
 		}
 	}
@@ -53,7 +54,7 @@ func TestUpdate_FoundAndInstalledByPages(t *testing.T) {
 
 	host, _ := url.Parse(server.URL)
 	anna.PostForm("/box/update/checks").WantText("@update.saved", "@update.source|host="+host.Host)
-	if u, err := api.GetUpdateStatus.Get(t.Context(), api.NewClient(b.cfg.StateDir)); err != nil || u.ChecksDaily || u.IsUnattended || u.AvailableRelease != "0.2" {
+	if u, err := boxapi.GetUpdateStatus.Get(t.Context(), api.NewClient(b.cfg.StateDir)); err != nil || u.ChecksDaily || u.IsUnattended || u.AvailableRelease != "0.2" {
 		t.Errorf("after the keeper has turned the check off: %+v, %v", u, err)
 	}
 

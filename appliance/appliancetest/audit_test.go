@@ -13,7 +13,13 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/account/audit"
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/buckets/bucketapi"
+	"redhen/appliance/feature/files/fileapi"
+	"redhen/appliance/feature/imports/importapi"
+	"redhen/appliance/feature/services/serviceapi"
+	"redhen/appliance/feature/websites/siteapi"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/mail"
 	"redhen/provision/testtier"
 	"redhen/raftnode/fsm/circlestate"
@@ -56,22 +62,22 @@ func TestAudit_TellsUserWhatTheSocketDidInTheirName(t *testing.T) {
 		ben.call("GET /v1/spaces/ben/tree", "").WantStatus(200)
 		ben.call("POST /v1/buckets", `{"name":"bens-bucket"}`).WantStatus(200)
 		ben.call("POST /v1/services/bens-wiki", "{}").WantStatus(200)
-		atSocket(t, b, api.ListAccountFiles, api.AccountFileRequest{Login: "ada"})
-		atSocket(t, b, api.AddAppPassword, api.AddAppPasswordRequest{Login: "ada", Label: "keeper's own"})
+		atSocket(t, b, fileapi.ListAccountFiles, fileapi.AccountFileRequest{Login: "ada"})
+		atSocket(t, b, boxapi.AddAppPassword, boxapi.AddAppPasswordRequest{Login: "ada", Label: "keeper's own"})
 		if time.Sleep(time.Second); len(auditEvents(t, b)) > 0 {
 			t.Fatalf("users acted for themselves, but the log has %q", auditEvents(t, b))
 		}
 
 		for range 200 {
-			atSocket(t, b, api.ListSpaceFiles, api.SpaceFileRequest{Space: "ben"})
+			atSocket(t, b, fileapi.ListSpaceFiles, fileapi.SpaceFileRequest{Space: "ben"})
 		}
-		atSocket(t, b, api.ListSpaceFiles, api.SpaceFileRequest{Space: "bens-bucket"})
-		atSocket(t, b, api.ListPhotos, api.SpaceRequest{Space: "ben"})
-		atSocket(t, b, api.AddAppPassword, api.AddAppPasswordRequest{Login: "ben", Label: "<b>spy</b>"})
-		atSocket(t, b, api.CreateAccessKey, api.AccessKeyRequest{Bucket: "bens-bucket", Label: "spy key"})
-		atSocket(t, b, api.AddRunnerToken, api.RunnerTokenRequest{Service: "bens-wiki", As: "ben", Label: "spy runner"})
-		atSocket(t, b, api.ResetClientSecret, api.ServiceRequest{Service: "bens-wiki", As: "ben"})
-		atSocket(t, b, api.SetBucketRole, api.BucketMemberRequest{BucketRequest: api.BucketRequest{Bucket: "bens-bucket"}, Login: "ada", Role: "read"})
+		atSocket(t, b, fileapi.ListSpaceFiles, fileapi.SpaceFileRequest{Space: "bens-bucket"})
+		atSocket(t, b, importapi.ListPhotos, fileapi.SpaceRequest{Space: "ben"})
+		atSocket(t, b, boxapi.AddAppPassword, boxapi.AddAppPasswordRequest{Login: "ben", Label: "<b>spy</b>"})
+		atSocket(t, b, bucketapi.CreateAccessKey, bucketapi.AccessKeyRequest{Bucket: "bens-bucket", Label: "spy key"})
+		atSocket(t, b, serviceapi.AddRunnerToken, serviceapi.RunnerTokenRequest{Service: "bens-wiki", As: "ben", Label: "spy runner"})
+		atSocket(t, b, serviceapi.ResetClientSecret, serviceapi.ServiceRequest{Service: "bens-wiki", As: "ben"})
+		atSocket(t, b, bucketapi.SetBucketRole, bucketapi.BucketMemberRequest{BucketRequest: bucketapi.BucketRequest{Bucket: "bens-bucket"}, Login: "ada", Role: "read"})
 		time.Sleep(time.Second)
 		want := []string{"access ben", "access-key ben", "app-password ben", "client-secret ben", "export ben", "files ben", "import ben", "runner-token ben"}
 		if got := auditEvents(t, b); !slices.Equal(got, want) {
@@ -99,7 +105,7 @@ func TestAudit_TellsUserWhatTheSocketDidInTheirName(t *testing.T) {
 		browser.Get("/me/security").WantText("@audit.all-revoked")
 
 		time.Sleep(time.Second)
-		atSocket(t, b, api.AddAppPassword, api.AddAppPasswordRequest{Login: "ben", Label: "unseen"})
+		atSocket(t, b, boxapi.AddAppPassword, boxapi.AddAppPasswordRequest{Login: "ben", Label: "unseen"})
 		activity.Submit("@audit.dismiss").WantText("@audit.app-password").WantNo("@audit.files")
 		browser.Get("/me/security").WantText("@audit.files")
 	})
@@ -115,17 +121,17 @@ func TestAudit_RecordsEveryWayToRead(t *testing.T) {
 			want string
 			run  func()
 		}{
-			{"@audit.files", func() { atSocket(t, b, api.ListAccountFiles, api.AccountFileRequest{Login: "ben"}) }},
-			{"@audit.files", func() { atSocket(t, b, api.ListBursts, api.PathRequest{Space: "ben"}) }},
+			{"@audit.files", func() { atSocket(t, b, fileapi.ListAccountFiles, fileapi.AccountFileRequest{Login: "ben"}) }},
+			{"@audit.files", func() { atSocket(t, b, fileapi.ListBursts, fileapi.PathRequest{Space: "ben"}) }},
 			{"@audit.files", func() {
-				file := atSocket(t, b, api.Op[api.SpaceFileRequest, http.Handler](api.ReadSpaceFile), api.SpaceFileRequest{Space: "ben", FileQuery: api.FileQuery{Path: "/a.txt"}})
+				file := atSocket(t, b, api.Op[fileapi.SpaceFileRequest, http.Handler](fileapi.ReadSpaceFile), fileapi.SpaceFileRequest{Space: "ben", FileQuery: fileapi.FileQuery{Path: "/a.txt"}})
 				file.ServeHTTP(httptest.NewRecorder(), nil)
 			}},
 			{"@audit.export", func() {
-				atSocket(t, b, api.Op[api.SitePageRequest, http.Handler](api.GetSitePage), api.SitePageRequest{Site: "eggs"})
+				atSocket(t, b, api.Op[siteapi.SitePageRequest, http.Handler](siteapi.GetSitePage), siteapi.SitePageRequest{Site: "eggs"})
 			}},
 			{"@audit.access", func() {
-				atSocket(t, b, api.SetSiteAudience, api.SetAudienceRequest{Site: "eggs", Audience: "everybody"})
+				atSocket(t, b, siteapi.SetSiteAudience, siteapi.SetAudienceRequest{Site: "eggs", Audience: "everybody"})
 			}},
 		} {
 			c.run()
@@ -141,13 +147,13 @@ func TestAudit_RecordsEveryWayToRead(t *testing.T) {
 func TestAudit_CannotFloodTheEventLog(t *testing.T) {
 	testtier.LongOnly(t)
 	withAuditedBox(t, appliancetest.Config{}, func(t *testing.T, _ *appliancetest.Env, b *appliancetest.Box) {
-		atSocket(t, b, api.CreateAccessKey, api.AccessKeyRequest{As: "ben", Label: "the one that stays"})
+		atSocket(t, b, bucketapi.CreateAccessKey, bucketapi.AccessKeyRequest{As: "ben", Label: "the one that stays"})
 		for i := range audit.MaxEvents + 20 {
 			time.Sleep(time.Second)
-			key := atSocket(t, b, api.CreateAccessKey, api.AccessKeyRequest{As: "ben", Label: fmt.Sprint("decoy ", i)})
-			atSocket(t, b, api.RevokeAccessKey, api.RevokeAccessKeyRequest{ID: key.ID})
+			key := atSocket(t, b, bucketapi.CreateAccessKey, bucketapi.AccessKeyRequest{As: "ben", Label: fmt.Sprint("decoy ", i)})
+			atSocket(t, b, bucketapi.RevokeAccessKey, bucketapi.RevokeAccessKeyRequest{ID: key.ID})
 		}
-		atSocket(t, b, api.ListSpaceFiles, api.SpaceFileRequest{Space: "ben"})
+		atSocket(t, b, fileapi.ListSpaceFiles, fileapi.SpaceFileRequest{Space: "ben"})
 		time.Sleep(time.Second)
 		if got := auditEvents(t, b); len(got) != audit.MaxEvents+1 || !slices.Contains(got, "files ben") {
 			t.Errorf("%d events, ending in %q", len(got), got[len(got)-1])
@@ -161,7 +167,7 @@ func TestAudit_ListsCredentialsSinceTheFirstReset(t *testing.T) {
 	withAuditedBox(t, appliancetest.Config{}, func(t *testing.T, _ *appliancetest.Env, b *appliancetest.Box) {
 		password, ben := appliancetest.PasswordFor("ben"), newDataUser(t, b, "ben")
 		ben.call("POST /v1/accounts/ben/devices", `{"label":"own phone"}`).WantStatus(200)
-		atSocket(t, b, api.SetPassword, api.SetPasswordRequest{Login: "ben", Password: password})
+		atSocket(t, b, boxapi.SetPassword, boxapi.SetPasswordRequest{Login: "ben", Password: password})
 		ben.call("POST /v1/accounts/ben/devices", `{"label":"spy phone"}`).WantStatus(200)
 		ben.call("POST /v1/access-keys", `{"label":"spy key"}`).WantStatus(200)
 		must(t, b.Circle().AddPasskey(t.Context(), circlestate.AddPasskey{Account: ben.id, Passkey: circlestate.Passkey{ID: make([]byte, 16), Name: "spy passkey", PublicKey: []byte{1}}}))
@@ -206,7 +212,7 @@ func TestAudit_DeliversAfterAnOutage(t *testing.T) {
 		mails.setDown(true)
 		time.Sleep(time.Minute)
 
-		if list := atSocket(t, oak, api.ListSpaceFiles, api.SpaceFileRequest{Space: "ben", FileQuery: api.FileQuery{FailsFast: true}}); len(list) != 1 {
+		if list := atSocket(t, oak, fileapi.ListSpaceFiles, fileapi.SpaceFileRequest{Space: "ben", FileQuery: fileapi.FileQuery{FailsFast: true}}); len(list) != 1 {
 			t.Errorf("export without other houses: %+v", list)
 		}
 		oak.Crash()

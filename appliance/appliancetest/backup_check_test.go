@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/backups/backupapi"
 	"redhen/appliance/feature/backups/format"
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
 	"redhen/provision/testtier/testkit"
 )
@@ -16,8 +16,8 @@ import (
 func TestBackupCheck_RunsAtTheBoxThatHasTheDirectory(t *testing.T) {
 	withDatedCircle(t, []string{"anna", "bela"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		t, mill, oak := v.t, boxes[0], boxes[1]
-		check := func() (api.BackupProgress, error) {
-			return atSocket(t, oak, api.CheckBackup.Job(), api.RunBackupRequest{})(t.Context(), func(api.BackupProgress) {})
+		check := func() (backupapi.BackupProgress, error) {
+			return atSocket(t, oak, backupapi.CheckBackup.Job(), backupapi.RunBackupRequest{})(t.Context(), func(backupapi.BackupProgress) {})
 		}
 		mill.MustWrite("anna", "/photo", oneChunkFile())
 		addBackupDirectory(t, mill)

@@ -20,6 +20,7 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/backups/backup"
+	"redhen/appliance/feature/backups/backupapi"
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/feature/backups/rebuild"
 	"redhen/appliance/feature/backups/store"
@@ -379,10 +380,10 @@ func TestBackupDamage_FetchNamesLostFilesOrTakesThemFromAnotherTarget(t *testing
 		second.dir.code = e.dir.code
 		must(e.t, e.mill.Backups().Run(e.t.Context(), second.dir.path))
 		day := time.Now()
-		fetch := func() (f api.BackupFetch) {
+		fetch := func() (f backupapi.BackupFetch) {
 			e.mill.LoggedInBrowser("robin").PostForm("/backups/fetch", "day", day.Local().Format("2.1.2006"))
 			e.w.WaitUntil("the fetch ends", time.Minute, func() bool {
-				f = atSocket(e.t, e.mill, api.GetBackupFetch, api.UserRequest{As: "robin"})
+				f = atSocket(e.t, e.mill, backupapi.GetBackupFetch, api.UserRequest{As: "robin"})
 				return !f.IsRunning
 			})
 			return f
@@ -420,11 +421,11 @@ func TestBackupDamage_FetchSkipsTheBackupsMadeAfterTheRestore(t *testing.T) {
 		testkit.Value(b.Backups().Add(e.t.Context(), backup.Target{Kind: backup.Directory, Path: other.path}))
 		b.LoggedInBrowser("anna").Get("/backups").WantText("@backup.state.last").WantNo("@backup.state.never")
 		mustRunBackup(e.t, b)
-		fetch := func(fields ...string) (f api.BackupFetch) {
+		fetch := func(fields ...string) (f backupapi.BackupFetch) {
 			form := b.LoggedInBrowser("robin").Get("/backups/fetch").WantText("@fetch.before-restore")
 			form.Submit("@fetch.button", append(fields, "folder", lostNote)...)
 			e.w.WaitUntil("the fetch ends", time.Minute, func() bool {
-				f = atSocket(e.t, b, api.GetBackupFetch, api.UserRequest{As: "robin"})
+				f = atSocket(e.t, b, backupapi.GetBackupFetch, api.UserRequest{As: "robin"})
 				return !f.IsRunning
 			})
 			return f

@@ -12,6 +12,7 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/backups/backupapi"
 	"redhen/appliance/feature/backups/store"
 	"redhen/appliance/feature/files/export"
 	"redhen/appliance/files/space"
@@ -91,9 +92,9 @@ func TestBackupFetch_CopiesOnlyTheUsersOwnFolder(t *testing.T) {
 			t.Helper()
 			b := mill.LoggedInBrowser("sam")
 			b.PostForm("/backups/fetch", "folder", folder, "day", day.Local().Format("2.1.2006"))
-			var f api.BackupFetch
+			var f backupapi.BackupFetch
 			testkit.WaitUntil(t, "the fetch ends", time.Minute, time.Second, func() bool {
-				f = atSocket(t, mill, api.GetBackupFetch, api.UserRequest{As: "sam"})
+				f = atSocket(t, mill, backupapi.GetBackupFetch, api.UserRequest{As: "sam"})
 				return !f.IsRunning
 			})
 			b.Get("/backups/fetch").WantStatus(200).WantText(want)

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/backups/backupapi"
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
 	"redhen/provision/testtier/testkit"
@@ -36,8 +36,8 @@ func TestBackup_CoversSpaceOfAnotherBoxDuringWritesAndPartition(t *testing.T) {
 		must(t, err)
 
 		dir := addBackupDirectory(t, mill)
-		other := signedBackupRequest(oak, api.BackupRequest{Dir: t.TempDir()})
-		if _, err := api.AddBackupDirectory.Do(t.Context(), mill.Operations(), socketCaller, other); err == nil {
+		other := signedBackupRequest(oak, backupapi.BackupRequest{Dir: t.TempDir()})
+		if _, err := backupapi.AddBackupDirectory.Do(t.Context(), mill.Operations(), socketCaller, other); err == nil {
 			t.Error("the keeper of another box has added a directory")
 		}
 		v.WaitUntil("oak can read the target", 5*time.Minute, func() bool { return len(oak.Backups().Targets()) == 1 })
@@ -91,7 +91,7 @@ func TestBackup_TheftReplacesTheCode(t *testing.T) {
 			must(t, err)
 		}
 		v.WaitUntil("the status asks for the new code", 5*time.Minute, func() bool { return hasBackupFault(t, mill, status.CodeBackupCodeUnsaved) })
-		dir := backupDirectory{t, old.path, atSocket(t, mill, api.GetBackupCode, signedBackupRequest(mill, api.BackupRequest{})).Code}
+		dir := backupDirectory{t, old.path, atSocket(t, mill, backupapi.GetBackupCode, signedBackupRequest(mill, backupapi.BackupRequest{})).Code}
 		if _, err := dir.snapshots(); !errors.Is(err, format.ErrWrongCode) || !mill.Backups().Report(nil)[0].NeedsOldCode || hasBackupFault(t, mill, status.CodeBackupCodeUnsaved) {
 			t.Errorf("before the next run, the new code gives %v", err)
 		}

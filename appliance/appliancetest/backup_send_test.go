@@ -13,9 +13,11 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/backups/backupapi"
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/feature/backups/store"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/eventlog"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
@@ -26,7 +28,7 @@ import (
 
 var socketCaller = api.Caller{Credential: api.BySocket, Translator: i18n.English()}
 
-func signedBackupRequest(b *appliancetest.Box, r api.BackupRequest) api.BackupRequest {
+func signedBackupRequest(b *appliancetest.Box, r backupapi.BackupRequest) backupapi.BackupRequest {
 	r.KeeperLogin, r.Password = b.KeeperLogin, appliancetest.PasswordFor(b.KeeperLogin)
 	return r
 }
@@ -39,12 +41,12 @@ type backupDirectory struct {
 
 func addBackupDirectory(t *testing.T, b *appliancetest.Box) backupDirectory {
 	path := filepath.Join(t.TempDir(), "new", "backup")
-	return backupDirectory{t, path, atSocket(t, b, api.AddBackupDirectory, signedBackupRequest(b, api.BackupRequest{Dir: path})).Code}
+	return backupDirectory{t, path, atSocket(t, b, backupapi.AddBackupDirectory, signedBackupRequest(b, backupapi.BackupRequest{Dir: path})).Code}
 }
 
 // runAllBackups does what "redhen backup run" does.
-func runAllBackups(t *testing.T, b *appliancetest.Box) (api.BackupProgress, error) {
-	return atSocket(t, b, api.RunBackup.Job(), api.RunBackupRequest{})(t.Context(), func(api.BackupProgress) {})
+func runAllBackups(t *testing.T, b *appliancetest.Box) (backupapi.BackupProgress, error) {
+	return atSocket(t, b, backupapi.RunBackup.Job(), backupapi.RunBackupRequest{})(t.Context(), func(backupapi.BackupProgress) {})
 }
 
 func mustRunBackup(t *testing.T, b *appliancetest.Box) status.Backup {
@@ -127,11 +129,11 @@ func TestBackup_SendsToDirectoryAndRepairsIt(t *testing.T) {
 
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		wrong := api.BackupRequest{KeeperLogin: "anna", Password: "wrong"}
-		if out, err := api.GetBackupCode.Do(ctx, mill.Operations(), socketCaller, wrong); err == nil || out.Code != "" {
+		wrong := backupapi.BackupRequest{KeeperLogin: "anna", Password: "wrong"}
+		if out, err := backupapi.GetBackupCode.Do(ctx, mill.Operations(), socketCaller, wrong); err == nil || out.Code != "" {
 			t.Errorf("the code for a wrong password: %q, %v", out.Code, err)
 		}
-		shown, err := json.Marshal([]any{atSocket(t, mill, api.GetStatus, api.None{}), atSocket(t, mill, api.ListBackups, api.None{}), mill.RecentEvents()})
+		shown, err := json.Marshal([]any{atSocket(t, mill, boxapi.GetStatus, api.None{}), atSocket(t, mill, backupapi.ListBackups, api.None{}), mill.RecentEvents()})
 		must(t, err)
 		text := strings.ToLower(strings.ReplaceAll(string(shown)+strings.Join(mill.Log.LinesContaining(), ""), "-", ""))
 		if !strings.Contains(text, `"last_check"`) || strings.Contains(text, strings.ToLower(strings.ReplaceAll(dir.code, "-", ""))) {

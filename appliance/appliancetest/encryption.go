@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"redhen/appliance"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/system/disklock"
 	"redhen/board/disk/fscrypt/fscrypttest"
@@ -26,7 +26,7 @@ func (b *Box) serve(ctx context.Context, cfg appliance.Config, done chan<- error
 	cfg.ListenReason = func(string) (net.Listener, error) { return newPipeListener(), nil }
 	go func() {
 		defer markStarted()
-		done <- appliance.Serve(ctx, cfg, func(info api.BoxInfo) error {
+		done <- appliance.Serve(ctx, cfg, func(info boxapi.BoxInfo) error {
 			b.isLocked.Store(info.DegradedReason.Code == degraded.CodeLocked)
 			markStarted()
 			return nil

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/encryption"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
@@ -97,7 +98,7 @@ func (v encryptionPagesEnv) checkOnlyKeepersWithPasswordsAct() {
 	}
 	for login, isKeeper := range map[string]bool{"robin": false, "ben": true} {
 		by := api.Caller{Account: mustAccountID(v.t, v.mill, login), Credential: api.ByPassword, Translator: i18n.English()}
-		s, err := api.GetLockStatus.Do(v.t.Context(), v.mill.Operations(), by, api.None{})
+		s, err := encryption.GetLockStatus.Do(v.t.Context(), v.mill.Operations(), by, api.None{})
 		if err != nil || len(s.Boxes) != 2 || (len(s.UnlockedBy) > 0) != isKeeper || strings.Contains(fmt.Sprint(s), "lock wipe") != isKeeper {
 			v.t.Errorf("%s reads %+v, %v", login, s, err)
 		}
@@ -167,9 +168,9 @@ func (v encryptionPagesEnv) turnOff() {
 }
 
 // callLockAPI sends a request to mill over the network, with Anna's basic authentication.
-func (v encryptionPagesEnv) callLockAPI(action, keeper string, wantStatus int) (result api.LockResult) {
+func (v encryptionPagesEnv) callLockAPI(action, keeper string, wantStatus int) (result encryption.LockResult) {
 	v.t.Helper()
-	body, err := json.Marshal(api.LockRequest{KeeperLogin: keeper, Password: appliancetest.PasswordFor(keeper), BoxNameOrID: "oak", Mode: "never"})
+	body, err := json.Marshal(encryption.LockRequest{KeeperLogin: keeper, Password: appliancetest.PasswordFor(keeper), BoxNameOrID: "oak", Mode: "never"})
 	must(v.t, err)
 	got := v.mill.NewBrowser().Do("POST", "/v1/lock/"+action, strings.NewReader(string(body)), "Authorization", basicAuth("anna", appliancetest.PasswordFor("anna")))
 	got.WantStatus(wantStatus)

@@ -13,6 +13,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/feature/merges/circlemerge"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/status"
 	"redhen/provision/testtier"
 )
@@ -72,7 +73,7 @@ func TestRetire_ResumesAfterACrash(t *testing.T) {
 				t.Errorf("the retired box lets a member call %s", op.Route)
 			}
 		}
-		must(t, c.hill.Operations().Check(t.Context(), keeper, api.ShutDown.Route))
+		must(t, c.hill.Operations().Check(t.Context(), keeper, boxapi.ShutDown.Route))
 	})
 }
 

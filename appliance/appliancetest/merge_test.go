@@ -15,6 +15,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/circle"
+	"redhen/appliance/feature/merges"
 	"redhen/appliance/feature/merges/circlemerge"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page/pagetest"
@@ -84,7 +85,7 @@ func requestMerge(w *appliancetest.Env, applicant, target *appliancetest.Box, in
 	}
 	if robin, err := target.Circle().Account("robin"); err == nil {
 		member := api.Caller{Account: robin.ID, Credential: api.ByPassword, Translator: i18n.English()}
-		if seen, err := api.GetMergeStatus.Do(w.T.Context(), target.Operations(), member, api.None{}); err != nil || len(seen.Applicants) > 0 {
+		if seen, err := merges.GetMergeStatus.Do(w.T.Context(), target.Operations(), member, api.None{}); err != nil || len(seen.Applicants) > 0 {
 			w.T.Errorf("a member sees %+v, %v", seen, err)
 		}
 	}

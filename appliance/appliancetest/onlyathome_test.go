@@ -9,7 +9,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/eventlog"
 	"redhen/provision/testtier"
@@ -79,7 +79,7 @@ func TestOnlyAtHome_TellsTheUserWhenTheSocketTurnsItOff(t *testing.T) {
 		newDataUser(t, b, "ben").call("PUT /v1/accounts/ben/password-only-at-home", `{}`).WantStatus(http.StatusBadRequest)
 		ben.Get("/me").WantText("@only-at-home.on")
 
-		atSocket(t, b, api.SetPasswordOnlyAtHome, api.SetPasswordOnlyAtHomeRequest{Login: "ben", Enabled: new(false)})
+		atSocket(t, b, boxapi.SetPasswordOnlyAtHome, boxapi.SetPasswordOnlyAtHomeRequest{Login: "ben", Enabled: new(false)})
 		ben.WaitForText("/", "@audit.only-at-home")
 		ben.WaitForText("/circle/log", "@diary.socket-only-at-home").WantText("@diary.home-password-off")
 		ben.Get("/me").WantText("@only-at-home.off")

@@ -22,6 +22,7 @@ import (
 	"redhen/appliance/feature/services/image"
 	"redhen/appliance/feature/services/image/imagetest"
 	"redhen/appliance/feature/services/service"
+	"redhen/appliance/feature/services/serviceapi"
 	"redhen/appliance/feature/services/snapshot"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page/pagetest"
@@ -181,14 +182,14 @@ func TestProgramPages_OutdatedSettingsFormChangesNothing(t *testing.T) {
 func TestProgramPages_LoserOfTwoInstallationsChangesNothing(t *testing.T) {
 	archive := imagetest.Archive(t, notesImage(t, "amd64", "first", "80"))
 	withProgramCircle(t, func(t *testing.T, e programEnv) {
-		prepare := func(audience string) api.Job[api.ProgramProgress] {
-			r := api.ProgramRequest{Service: "notes", As: "anna", Audience: audience}
-			return atSocket(t, e.mill, api.UploadProgram.Job(), api.NewUploadProgramRequest(r, bytes.NewReader(archive)))
+		prepare := func(audience string) api.Job[serviceapi.ProgramProgress] {
+			r := serviceapi.ProgramRequest{Service: "notes", As: "anna", Audience: audience}
+			return atSocket(t, e.mill, serviceapi.UploadProgram.Job(), serviceapi.NewUploadProgramRequest(r, bytes.NewReader(archive)))
 		}
 		winner, loser := prepare("managers"), prepare("public")
-		_, err := winner(t.Context(), func(api.ProgramProgress) {})
+		_, err := winner(t.Context(), func(serviceapi.ProgramProgress) {})
 		must(t, err)
-		_, err = loser(t.Context(), func(api.ProgramProgress) {})
+		_, err = loser(t.Context(), func(serviceapi.ProgramProgress) {})
 		if s := testkit.Value(e.mill.Services().ByName("notes")); err == nil || s.AudienceName() != "managers" {
 			t.Errorf("the audience is %s after the error %v", s.AudienceName(), err)
 		}
@@ -305,8 +306,8 @@ func TestProgramPages_RefuseWithoutLeavingAService(t *testing.T) {
 
 		// Ben has the socket of his box, and acts in Anna's name.
 		e.WaitSettled()
-		stop := api.ProgramRequest{Service: "notes", IsUpdate: true, As: "anna", ProgramSettings: service.ProgramSettings{IsStopped: new(true)}}
-		_, err = atSocket(t, e.oak, api.InstallProgram.Job(), stop)(t.Context(), func(api.ProgramProgress) {})
+		stop := serviceapi.ProgramRequest{Service: "notes", IsUpdate: true, As: "anna", ProgramSettings: service.ProgramSettings{IsStopped: new(true)}}
+		_, err = atSocket(t, e.oak, serviceapi.InstallProgram.Job(), stop)(t.Context(), func(serviceapi.ProgramProgress) {})
 		testkit.Must(t, err)
 		e.anna.WaitForText("/", "@audit.program")
 	})

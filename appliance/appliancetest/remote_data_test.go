@@ -16,6 +16,8 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/files/fileapi"
+	"redhen/appliance/feature/imports/importapi"
 	"redhen/appliance/files/budget"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
@@ -150,8 +152,8 @@ func checkImportsReserveMemory(t *testing.T, b *appliancetest.Box, user dataUser
 			}
 			for credential, want := range map[api.Credential]error{api.ByPassword: budget.ErrExhausted, api.BySocket: nil} {
 				by := api.Caller{Account: user.id, Credential: credential}
-				_, listErr := api.ListPhotos.Do(r.Context(), b.Operations(), by, api.SpaceRequest{Space: "ben"})
-				_, reportErr := api.WriteImportReport.Do(r.Context(), b.Operations(), by, api.ImportReportRequest{Space: "ben", ID: "1", Upload: api.Upload{Content: strings.NewReader("text"), Size: 4}})
+				_, listErr := importapi.ListPhotos.Do(r.Context(), b.Operations(), by, fileapi.SpaceRequest{Space: "ben"})
+				_, reportErr := importapi.WriteImportReport.Do(r.Context(), b.Operations(), by, importapi.ImportReportRequest{Space: "ben", ID: "1", Upload: api.Upload{Content: strings.NewReader("text"), Size: 4}})
 				if !errors.Is(listErr, want) || !errors.Is(reportErr, want) {
 					t.Errorf("credential %d: got %v and %v, want %v", credential, listErr, reportErr, want)
 				}

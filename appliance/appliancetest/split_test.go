@@ -14,6 +14,7 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/i18n"
@@ -109,16 +110,16 @@ func TestStolen_RemovedKeeperKeepsBoxAndFiles(t *testing.T) {
 			v.t.Errorf("her file by WebDAV: %d %s", got.StatusCode, got.Body)
 		}
 		member := api.Caller{Account: mustAccountID(v.t, elm, "robin"), Credential: api.ByPassword}
-		if _, err := api.ListEvents.Do(v.t.Context(), elm.Operations(), member, api.EventsRequest{}); !errors.Is(err, circle.ErrExcluded) {
+		if _, err := boxapi.ListEvents.Do(v.t.Context(), elm.Operations(), member, boxapi.EventsRequest{}); !errors.Is(err, circle.ErrExcluded) {
 			v.t.Errorf("a member asks for the event log, which no page shows here: %v", err)
 		}
-		if _, err := api.GetStatus.Do(v.t.Context(), elm.Operations(), member, api.None{}); !errors.Is(err, circle.ErrExcluded) {
+		if _, err := boxapi.GetStatus.Do(v.t.Context(), elm.Operations(), member, api.None{}); !errors.Is(err, circle.ErrExcluded) {
 			v.t.Errorf("a member asks for the status, which no page shows here: %v", err)
 		}
 		removed := ops.NewRegistry(ops.Config{Circle: mill.Circle(), BoxID: elm.ID()}) // as on a box that has applied its own removal
 		removed.Add(ops.Domains{}.Operations()...)
 		formerKeeper := api.Caller{Account: mustAccountID(v.t, mill, "cleo"), Credential: api.ByPassword}
-		if err := removed.Check(v.t.Context(), formerKeeper, api.RemoveDomain.Route); err != ops.ErrNotKeeper {
+		if err := removed.Check(v.t.Context(), formerKeeper, boxapi.RemoveDomain.Route); err != ops.ErrNotKeeper {
 			v.t.Errorf("the keeper of a removed box may change the circle's name: %v", err)
 		}
 		robin := elm.LoggedInBrowser("robin")

@@ -23,7 +23,7 @@ import (
 	"strings"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/files/fileapi"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/testtier/testkit"
 )
@@ -245,11 +245,11 @@ func (c *crawl) walkNextcloud() {
 func (c *crawl) walkAPI(shares []*modelItem) {
 	c.get("/v1/status")
 	c.get("/v1/events")
-	var spaces []api.Space
+	var spaces []fileapi.Space
 	_ = json.Unmarshal([]byte(c.get("/v1/spaces").Body), &spaces) // the caller notices missing files
 	for _, share := range shares {
 		if !share.isAlbum {
-			spaces = append(spaces, api.Space{Name: share.spaceName})
+			spaces = append(spaces, fileapi.Space{Name: share.spaceName})
 		}
 	}
 	for _, s := range spaces {
@@ -260,7 +260,7 @@ func (c *crawl) walkAPI(shares []*modelItem) {
 }
 
 func (c *crawl) walkTree(tree, folder string) {
-	var entries []api.FileEntry
+	var entries []fileapi.FileEntry
 	_ = json.Unmarshal([]byte(c.get(tree+"/tree?path="+url.QueryEscape(folder)).Body), &entries) // as in walkAPI
 	for _, e := range entries {
 		if e.IsDir {

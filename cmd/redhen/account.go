@@ -9,6 +9,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 )
 
 // accountCommand returns "redhen account", which manages users and their app passwords.
@@ -26,15 +27,15 @@ func (a *app) accountAddCommand() *cobra.Command {
 		Use: "add LOGIN", Short: "Add an account", Args: cobra.ExactArgs(1),
 		Annotations: stdinHelpAnnotation("the password"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := a.apiClient().Check(api.Declaration(api.AddAccount)); err != nil {
+			if err := a.apiClient().Check(api.Declaration(boxapi.AddAccount)); err != nil {
 				return err
 			}
-			n := api.AddAccountRequest{Login: account.NormalizeLoginName(args[0]), FullName: fullName}
+			n := boxapi.AddAccountRequest{Login: account.NormalizeLoginName(args[0]), FullName: fullName}
 			var err error
 			if n.Password, err = a.readPassword("Password for " + n.Login); err != nil {
 				return err
 			}
-			return printResponse(cmd.Context(), a, api.AddAccount, n, func(w io.Writer, created api.Account) {
+			return printResponse(cmd.Context(), a, boxapi.AddAccount, n, func(w io.Writer, created boxapi.Account) {
 				fmt.Fprintf(w, "Added account %s, which can log in at every house.\n", created.Login)
 			})
 		},
@@ -47,7 +48,7 @@ func (a *app) accountListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List the accounts", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printResponse(cmd.Context(), a, api.ListAccounts, api.None{}, func(w io.Writer, list []api.Account) {
+			return printResponse(cmd.Context(), a, boxapi.ListAccounts, api.None{}, func(w io.Writer, list []boxapi.Account) {
 				for _, p := range list {
 					line := p.Login
 					if p.FullName != "" {
@@ -69,7 +70,7 @@ func (a *app) accountPasswordCommand() *cobra.Command {
 		Use: "password LOGIN", Short: "Change a password", Args: cobra.ExactArgs(1),
 		Annotations: stdinHelpAnnotation("the old and the new password, one per line"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			p := api.SetPasswordRequest{Login: args[0]}
+			p := boxapi.SetPasswordRequest{Login: args[0]}
 			if reset {
 				err = a.apiClient().Check(api.Declaration{Access: api.AtMachine, Page: "/forgot"})
 			} else {
@@ -81,7 +82,7 @@ func (a *app) accountPasswordCommand() *cobra.Command {
 			if p.Password, err = a.readPassword("New password"); err != nil {
 				return err
 			}
-			if err := api.SetPassword.Run(cmd.Context(), a.apiClient(), p); err != nil {
+			if err := boxapi.SetPassword.Run(cmd.Context(), a.apiClient(), p); err != nil {
 				return withInheritHint(err, reset, "needs-house")
 			}
 			return a.printSuccess("Changed the password of %s and ended all its sessions.", args[0])
@@ -95,7 +96,7 @@ func (a *app) accountRemoveCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "remove LOGIN", Short: "Remove an account and keep its files", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			err := api.RemoveAccount.Run(cmd.Context(), a.apiClient(), api.RemoveAccountRequest{Login: args[0]})
+			err := boxapi.RemoveAccount.Run(cmd.Context(), a.apiClient(), boxapi.RemoveAccountRequest{Login: args[0]})
 			return a.printSuccessIfOK(err, "Removed account %s. Its files, albums and album links are kept. Links to its own files, its access keys and its runner tokens no longer work.\n"+
 				"Its websites, buckets and services pass to another manager. If there is none, keepers choose an owner on the Photos tab.", args[0])
 		},
@@ -107,7 +108,7 @@ func (a *app) appPasswordAddCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "add LOGIN LABEL", Short: "Create an app password", Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return printResponse(cmd.Context(), a, api.AddAppPassword, api.AddAppPasswordRequest{Login: args[0], Label: args[1], WaitsForBackup: waits}, func(w io.Writer, d api.AppPassword) {
+			return printResponse(cmd.Context(), a, boxapi.AddAppPassword, boxapi.AddAppPasswordRequest{Login: args[0], Label: args[1], WaitsForBackup: waits}, func(w io.Writer, d boxapi.AppPassword) {
 				fmt.Fprintf(w, "Password for %s (ID %s):\n\n    %s\n\nCopy it now. It is not stored and cannot be shown again.\n", d.Label, d.ID, d.Password)
 			})
 		},
@@ -120,7 +121,7 @@ func (a *app) appPasswordListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list LOGIN", Short: "List the app passwords of an account", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return printResponse(cmd.Context(), a, api.ListAppPasswords, api.AccountRequest{Login: args[0]}, func(w io.Writer, list []api.AppPassword) {
+			return printResponse(cmd.Context(), a, boxapi.ListAppPasswords, boxapi.AccountRequest{Login: args[0]}, func(w io.Writer, list []boxapi.AppPassword) {
 				for _, d := range list {
 					fmt.Fprintf(w, "%s  %s, created %s\n", d.ID, d.Label, d.CreatedAt.Format("2 Jan 2006"))
 				}
@@ -133,7 +134,7 @@ func (a *app) appPasswordRemoveCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "remove LOGIN ID", Short: "Revoke an app password", Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			err := api.RemoveAppPassword.Run(cmd.Context(), a.apiClient(), api.RemoveAppPasswordRequest{Login: args[0], ID: args[1]})
+			err := boxapi.RemoveAppPassword.Run(cmd.Context(), a.apiClient(), boxapi.RemoveAppPasswordRequest{Login: args[0], ID: args[1]})
 			return a.printSuccessIfOK(err, "App password revoked.")
 		},
 	}

@@ -9,12 +9,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"redhen/appliance/feature/maintenance"
 	"redhen/appliance/frontend/api"
 )
 
 // addressCommand returns "redhen address", which shows or enters the addresses of boxes.
 func (a *app) addressCommand() *cobra.Command {
-	var req api.SetAddressRequest
+	var req maintenance.SetAddressRequest
 	var remove bool
 	cmd := &cobra.Command{
 		Use: "address [HOST:PORT]", Short: "Show or enter the address of a box whose port is forwarded by hand", Args: cobra.MaximumNArgs(1),
@@ -25,7 +26,7 @@ func (a *app) addressCommand() *cobra.Command {
 			if req.Address = strings.TrimSpace(strings.Join(args, "")); remove == (req.Address != "") {
 				return &usageError{errors.New("either HOST:PORT or --remove is required")}
 			}
-			result, err := api.SetAddress.Call(cmd.Context(), a.apiClient(), req)
+			result, err := maintenance.SetAddress.Call(cmd.Context(), a.apiClient(), req)
 			return a.printSuccessIfOK(err, "%s", result.Message)
 		},
 	}
@@ -35,7 +36,7 @@ func (a *app) addressCommand() *cobra.Command {
 }
 
 func (a *app) printAddresses(cmd *cobra.Command) error {
-	return printResponse(cmd.Context(), a, api.ListAddresses, api.None{}, func(w io.Writer, list []api.BoxAddress) {
+	return printResponse(cmd.Context(), a, maintenance.ListAddresses, api.None{}, func(w io.Writer, list []maintenance.BoxAddress) {
 		for _, b := range list {
 			fmt.Fprintf(w, "%s: %s\n", b.Name, cmp.Or(b.Typed, "no address entered here"))
 			if b.Announced != "" {

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/term"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/cmd/redhen/install"
 )
 
@@ -133,7 +134,7 @@ func (a *app) webBaseURL(ctx context.Context) string {
 	if a.remote != nil {
 		return a.remote.Origin.String()
 	}
-	box, err := api.GetBox.Get(ctx, a.apiClient())
+	box, err := boxapi.GetBox.Get(ctx, a.apiClient())
 	if err != nil || box.WebAddress == "" {
 		return ""
 	}

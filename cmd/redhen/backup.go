@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/account"
+	"redhen/appliance/feature/backups/backupapi"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
@@ -37,7 +38,7 @@ func (a *app) backupCommand() *cobra.Command {
 
 // backupKeeperCommand returns a command that completes r with a keeper's login and password and with
 // the target that use names, and then calls run.
-func (a *app) backupKeeperCommand(use, short string, r *api.BackupRequest, run func(context.Context) error, requiredFlags ...string) *cobra.Command {
+func (a *app) backupKeeperCommand(use, short string, r *backupapi.BackupRequest, run func(context.Context) error, requiredFlags ...string) *cobra.Command {
 	cmd := &cobra.Command{Use: use, Short: short, Args: cobra.ExactArgs(strings.Count(use, " ")), Annotations: stdinHelpAnnotation("the keeper's password")}
 	cmd.Flags().StringVar(&r.KeeperLogin, "keeper", "", "login name of a keeper")
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
@@ -71,10 +72,10 @@ func (a *app) pathOnBox(path string) string {
 }
 
 func (a *app) backupAddCommand() *cobra.Command {
-	var r api.BackupRequest
+	var r backupapi.BackupRequest
 	cmd := a.backupKeeperCommand("add", "Back up to a directory of this box every night, and print the backup code", &r, func(ctx context.Context) error {
 		r.Dir = a.pathOnBox(r.Dir)
-		return printResponse(ctx, a, api.AddBackupDirectory, r, func(w io.Writer, c api.BackupCode) {
+		return printResponse(ctx, a, backupapi.AddBackupDirectory, r, func(w io.Writer, c backupapi.BackupCode) {
 			printBackupCode(w, c)
 			fmt.Fprintf(w, "\nThe first backup to %s begins in 10 minutes. To begin now, run: %s backup run\n", r.Dir, a.program())
 			if c.SharesDisk {
@@ -86,14 +87,14 @@ func (a *app) backupAddCommand() *cobra.Command {
 	return cmd
 }
 
-func printBackupCode(w io.Writer, c api.BackupCode) {
+func printBackupCode(w io.Writer, c backupapi.BackupCode) {
 	fmt.Fprintf(w, "%s\n\nPrint this backup code, and keep it outside this house and away from the backups. Nobody can restore without it.\n", c.Code)
 }
 
 func (a *app) backupCodeCommand() *cobra.Command {
-	var r api.BackupRequest
+	var r backupapi.BackupRequest
 	cmd := a.backupKeeperCommand("code", "Print the backup code again, or replace it", &r, func(ctx context.Context) error {
-		return printResponse(ctx, a, api.GetBackupCode, r, func(w io.Writer, c api.BackupCode) {
+		return printResponse(ctx, a, backupapi.GetBackupCode, r, func(w io.Writer, c backupapi.BackupCode) {
 			if printBackupCode(w, c); r.ReplacesCode {
 				fmt.Fprintln(w, "Keep the old code until every directory, disk and partner has a new backup. See redhen backup list.")
 			}
@@ -104,18 +105,18 @@ func (a *app) backupCodeCommand() *cobra.Command {
 }
 
 func (a *app) backupPruneCommand() *cobra.Command {
-	var r api.BackupRequest
+	var r backupapi.BackupRequest
 	cmd := a.backupKeeperCommand("prune TARGET", "Confirm that a directory or disk may delete the backups that have expired", &r, func(ctx context.Context) error {
-		return a.printSuccessIfOK(api.PruneBackup.Run(ctx, a.apiClient(), r), "Done. To see the backups that are left, run: %s backup list", a.program())
+		return a.printSuccessIfOK(backupapi.PruneBackup.Run(ctx, a.apiClient(), r), "Done. To see the backups that are left, run: %s backup list", a.program())
 	})
 	cmd.Flags().BoolVar(&r.KeepsOnlyNewest, "keep-newest", false, "delete what failed runs have left now, and all backups but the newest if that is intact, to free a full disk")
 	return cmd
 }
 
 func (a *app) backupRemoveCommand() *cobra.Command {
-	var r api.BackupRequest
+	var r backupapi.BackupRequest
 	return a.backupKeeperCommand("remove TARGET", "Stop backing up to a directory, disk or partner", &r, func(ctx context.Context) error {
-		return a.printSuccessIfOK(api.RemoveBackup.Run(ctx, a.apiClient(), r), "No more backups go there. The existing ones were not deleted, and the backup code still opens them.")
+		return a.printSuccessIfOK(backupapi.RemoveBackup.Run(ctx, a.apiClient(), r), "No more backups go there. The existing ones were not deleted, and the backup code still opens them.")
 	})
 }
 
@@ -124,7 +125,7 @@ func (a *app) backupRunCommand() *cobra.Command {
 		Use: "run [TARGET]", Short: "Back up now, to all targets or to the one with this path, name or ID", Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			tr := i18n.English()
-			last, err := api.RunBackup.Call(cmd.Context(), a.apiClient(), api.RunBackupRequest{Target: a.backupTargetArg(args)}, func(p api.BackupProgress) {
+			last, err := backupapi.RunBackup.Call(cmd.Context(), a.apiClient(), backupapi.RunBackupRequest{Target: a.backupTargetArg(args)}, func(p backupapi.BackupProgress) {
 				switch b := p.Current; {
 				case b == nil || a.jsonOutput:
 				case !b.IsRunning:
@@ -147,12 +148,12 @@ func (a *app) backupListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Aliases: []string{"status"}, Short: "List the directories, disks and partners, and the backups in each", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printResponse(cmd.Context(), a, api.ListBackups, api.None{}, printBackups)
+			return printResponse(cmd.Context(), a, backupapi.ListBackups, api.None{}, printBackups)
 		},
 	}
 }
 
-func printBackups(w io.Writer, list api.BackupList) {
+func printBackups(w io.Writer, list backupapi.BackupList) {
 	if len(list.Targets) == 0 {
 		fmt.Fprintln(w, "No backups are set up. See redhen backup add --help.")
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/backups/backupapi"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 )
@@ -22,8 +22,8 @@ func (a *app) backupCheckCommand() *cobra.Command {
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			printer := checkPrinter{app: a, shownPercent: map[string]int{}}
-			request := api.RunBackupRequest{Target: a.backupTargetArg(args)}
-			last, err := api.CheckBackup.Call(cmd.Context(), a.apiClient(), request, printer.print)
+			request := backupapi.RunBackupRequest{Target: a.backupTargetArg(args)}
+			last, err := backupapi.CheckBackup.Call(cmd.Context(), a.apiClient(), request, printer.print)
 			if err != nil {
 				return err
 			}
@@ -38,7 +38,7 @@ type checkPrinter struct {
 	shownPercent map[string]int // by the ID of the target
 }
 
-func (c checkPrinter) print(p api.BackupProgress) {
+func (c checkPrinter) print(p backupapi.BackupProgress) {
 	b := p.Current
 	if b == nil {
 		return

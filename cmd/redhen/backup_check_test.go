@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/backups/backupapi"
 	"redhen/appliance/health/status"
 	"redhen/provision/testtier/testkit"
 )
@@ -25,7 +25,7 @@ func TestDescribeCheck_SaysWhichBackupWouldRestore(t *testing.T) {
 }
 
 func TestPrintBackups_DoesNotDenyTheBackupsThatItLists(t *testing.T) {
-	var list api.BackupList
+	var list backupapi.BackupList
 	testkit.Must(t, json.Unmarshal([]byte(`{"targets":[{"kind":"directory","words":"No backup yet.","backups":[{}]}]}`), &list))
 	var out strings.Builder
 	printBackups(&out, list)

@@ -16,9 +16,10 @@ import (
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/feature/backups/partner"
 	"redhen/appliance/feature/backups/rebuild"
+	"redhen/appliance/feature/files"
 	"redhen/appliance/feature/files/export"
+	"redhen/appliance/feature/files/fileapi"
 	"redhen/appliance/frontend/api"
-	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/i18n"
 	"redhen/appliance/i18n/usererror"
 	"redhen/appliance/i18n/userinput"
@@ -207,9 +208,9 @@ func (t localTree) stopIfGone(err error) error {
 }
 
 // List implements [treeReader].
-func (t localTree) List(ctx context.Context, path string) ([]api.FileEntry, error) {
-	return api.ListAllPages(func(after string) ([]api.FileEntry, error) {
-		list, err := ops.ListFiles(ctx, t.tree, api.FileQuery{Path: path, After: after})
+func (t localTree) List(ctx context.Context, path string) ([]fileapi.FileEntry, error) {
+	return fileapi.ListAllPages(func(after string) ([]fileapi.FileEntry, error) {
+		list, err := files.ListFiles(ctx, t.tree, fileapi.FileQuery{Path: path, After: after})
 		return list, t.stopIfGone(err)
 	})
 }

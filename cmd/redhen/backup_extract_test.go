@@ -20,12 +20,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/backups/backupapi"
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/feature/backups/rebuild"
 	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/feature/imports/importer/importertest"
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/media/photometa"
 	"redhen/provision/atomicfile"
 	"redhen/provision/statedir"
@@ -83,7 +83,7 @@ func TestBackupExtract_EqualsTheExportAndSurvivesDamage(t *testing.T) {
 	_, err = box.Organizer().AddCollection(ctx, files, organizer.KindCalendar, "Choir", "#112233", "")
 	testkit.Must(t, errors.Join(err, putKeysAsObjects(ctx, objects, []string{"a//b:c", "../../up"})))
 
-	var added api.BackupCode
+	var added backupapi.BackupCode
 	testkit.Must(t, json.Unmarshal([]byte(mustRun("a good enough password\n", "backup", "add", "--dir", disk+"/redhen", "--keeper", "anna", "--json")), &added))
 	mustRun("", "backup", "run")
 	mustRun("", "export", "anna", out+"/export", "--all")
@@ -184,7 +184,7 @@ func TestBackupExtract_DateWithLostAccountsKeepsItsFilesAndTheirOwner(t *testing
 		err := run(ctx, append([]string{"--state", state}, args...), strings.NewReader(stdin), &output, &output)
 		return output.String(), err
 	}
-	var added api.BackupCode
+	var added backupapi.BackupCode
 	said := testkit.Value(redhen("a good enough password\n", "backup", "add", "--dir", disk, "--keeper", "anna", "--json"))
 	testkit.Must(t, json.Unmarshal([]byte(said), &added))
 	anna := testkit.Value(box.Circle().Account("anna"))

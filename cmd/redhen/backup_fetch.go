@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/account"
+	"redhen/appliance/feature/backups/backupapi"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n/userinput"
 	"redhen/provision/sleep"
@@ -20,16 +21,16 @@ func (a *app) backupFetchCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "fetch LOGIN PATH", Short: "Copy a folder, file or album from a backup into a new folder in its owner's files", Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			r := api.BackupFetchRequest{As: account.NormalizeLoginName(args[0]), Path: args[1]}
+			r := backupapi.BackupFetchRequest{As: account.NormalizeLoginName(args[0]), Path: args[1]}
 			if r.Before = time.Now().Add(time.Hour); date != "" { // the box that made the backup has another clock
 				if r.Before, err = endOfDate(date); err != nil {
 					return err
 				}
 			}
-			f, err := api.BackupFetch{IsRunning: true}, api.StartBackupFetch.Run(cmd.Context(), a.apiClient(), r)
+			f, err := backupapi.BackupFetch{IsRunning: true}, backupapi.StartBackupFetch.Run(cmd.Context(), a.apiClient(), r)
 			for err == nil && f.IsRunning {
 				if err = sleep.For(cmd.Context(), 200*time.Millisecond); err == nil {
-					f, err = api.GetBackupFetch.Call(cmd.Context(), a.apiClient(), api.UserRequest{As: r.As})
+					f, err = backupapi.GetBackupFetch.Call(cmd.Context(), a.apiClient(), api.UserRequest{As: r.As})
 				}
 			}
 			if err != nil {
@@ -42,7 +43,7 @@ func (a *app) backupFetchCommand() *cobra.Command {
 	return cmd
 }
 
-func (a *app) printBackupFetch(f api.BackupFetch) error {
+func (a *app) printBackupFetch(f backupapi.BackupFetch) error {
 	text := fmt.Sprintf("Copied %s from the backup of %s to %s.", pluralize(f.Files, "file"), f.BackupTime.Local().Format("2006-01-02 15:04"), f.Folder)
 	switch {
 	case f.Failure != "":

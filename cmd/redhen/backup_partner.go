@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"redhen/appliance/feature/backups/backupapi"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n/userinput"
@@ -16,16 +17,16 @@ import (
 
 // backupDiskCommand returns "redhen backup disk", which lists the USB disks or chooses one.
 func (a *app) backupDiskCommand() *cobra.Command {
-	var r api.AddBackupDiskRequest
+	var r backupapi.AddBackupDiskRequest
 	add := a.backupKeeperCommand("add ID", "Back up to a USB disk whenever it is plugged in, and print the backup code", &r.BackupRequest, func(ctx context.Context) error {
-		return printResponse(ctx, a, api.AddBackupDisk, r, printBackupCode)
+		return printResponse(ctx, a, backupapi.AddBackupDisk, r, printBackupCode)
 	})
 	add.PreRun = func(_ *cobra.Command, args []string) { r.ID = args[0] }
 	add.Flags().BoolVar(&r.Erase, "erase", false, "erase the whole disk if the box cannot write to it")
 	cmd := &cobra.Command{
 		Use: "disk", Short: "List the USB disks that a flashed box could back up to", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printResponse(cmd.Context(), a, api.ListBackupDisks, api.None{}, func(w io.Writer, disks []api.BackupDisk) {
+			return printResponse(cmd.Context(), a, backupapi.ListBackupDisks, api.None{}, func(w io.Writer, disks []backupapi.BackupDisk) {
 				if len(disks) == 0 {
 					fmt.Fprintln(w, "No USB disk found.")
 				}
@@ -47,23 +48,23 @@ func (a *app) backupPartnerCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "partner", Short: "List the invitations to backup partners, and the backups that this box stores for them", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printResponse(cmd.Context(), a, api.ListBackupPartners, api.None{}, printBackupPartners)
+			return printResponse(cmd.Context(), a, backupapi.ListBackupPartners, api.None{}, printBackupPartners)
 		},
 	}
 	cmd.AddCommand(a.partnerInviteCommand(), a.partnerJoinCommand(), a.partnerApproveCommand(), &cobra.Command{
 		Use: "cancel PARTNER", Short: "Cancel an invitation, or reject the box that has used it", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.printSuccessIfOK(api.CancelBackupPairing.Run(cmd.Context(), a.apiClient(), api.BackupPartnerRequest{ID: args[0]}), "Invitation cancelled.")
+			return a.printSuccessIfOK(backupapi.CancelBackupPairing.Run(cmd.Context(), a.apiClient(), backupapi.BackupPartnerRequest{ID: args[0]}), "Invitation cancelled.")
 		},
 	}, a.partnerSetCommand(), a.partnerStopCommand())
 	return cmd
 }
 
-func printBackupPartners(w io.Writer, list api.BackupPartners) {
+func printBackupPartners(w io.Writer, list backupapi.BackupPartners) {
 	fmt.Fprintf(w, "This box can offer %s.\n", status.FormatBytes(list.RoomBytes))
 	for _, p := range list.Pairings {
 		fmt.Fprintf(w, "%s  %s\n", p.ID, p.Message)
-		if p.Stage == api.PairingComparing && p.WantsRoom && !p.IsInviter {
+		if p.Stage == backupapi.PairingComparing && p.WantsRoom && !p.IsInviter {
 			fmt.Fprintln(w, "    To store the partner's backups too, approve with --quota.")
 		}
 		if p.IsOpen() && p.Words != nil {
@@ -97,11 +98,11 @@ func addQuotaFlag(cmd *cobra.Command, bytes *int64) {
 }
 
 func (a *app) partnerInviteCommand() *cobra.Command {
-	var r api.InviteBackupPartnerRequest
+	var r backupapi.InviteBackupPartnerRequest
 	cmd := &cobra.Command{
 		Use: "invite", Short: "Offer room to a friend's circle, or help a partner to restore", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printResponse(cmd.Context(), a, api.InviteBackupPartner, r, func(w io.Writer, t api.BackupInvitation) {
+			return printResponse(cmd.Context(), a, backupapi.InviteBackupPartner, r, func(w io.Writer, t backupapi.BackupInvitation) {
 				if code, err := qr.Encode(t.Link); err == nil {
 					fmt.Fprintln(w, code.TerminalText())
 				}
@@ -123,7 +124,7 @@ func (a *app) partnerJoinCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "join LINK", Short: "Connect to the box of a friend who has sent an invitation", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return printResponse(cmd.Context(), a, api.JoinBackupPartner, api.JoinBackupPartnerRequest{Link: args[0], Address: address}, func(w io.Writer, p api.BackupPairing) {
+			return printResponse(cmd.Context(), a, backupapi.JoinBackupPartner, backupapi.JoinBackupPartnerRequest{Link: args[0], Address: address}, func(w io.Writer, p backupapi.BackupPairing) {
 				fmt.Fprintf(w, "%s\nCompare the words in %s backup partner, then run:\n    %[2]s backup partner approve %s\n", p.Message, a.program(), p.ID)
 			})
 		},
@@ -133,12 +134,12 @@ func (a *app) partnerJoinCommand() *cobra.Command {
 }
 
 func (a *app) partnerApproveCommand() *cobra.Command {
-	var r api.ApproveBackupPairingRequest
+	var r backupapi.ApproveBackupPairingRequest
 	cmd := &cobra.Command{
 		Use: "approve PARTNER", Short: "Confirm that the friend sees the same words; both sides do this", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r.ID = args[0]
-			return a.printSuccessIfOK(api.ApproveBackupPairing.Run(cmd.Context(), a.apiClient(), r), "Approved. If this circle sends backups, save its code once both sides have approved: %s backup code", a.program())
+			return a.printSuccessIfOK(backupapi.ApproveBackupPairing.Run(cmd.Context(), a.apiClient(), r), "Approved. If this circle sends backups, save its code once both sides have approved: %s backup code", a.program())
 		},
 	}
 	addQuotaFlag(cmd, &r.ReturnBytes)
@@ -146,7 +147,7 @@ func (a *app) partnerApproveCommand() *cobra.Command {
 }
 
 func (a *app) partnerSetCommand() *cobra.Command {
-	var r api.UpdateStoredBackupRequest
+	var r backupapi.UpdateStoredBackupRequest
 	var quota int64
 	var keepEverything bool
 	cmd := &cobra.Command{
@@ -158,7 +159,7 @@ func (a *app) partnerSetCommand() *cobra.Command {
 			if cmd.Flags().Changed("keep-everything") {
 				r.KeepEverything = &keepEverything
 			}
-			return a.printSuccessIfOK(api.UpdateStoredBackup.Run(cmd.Context(), a.apiClient(), r), "Saved.")
+			return a.printSuccessIfOK(backupapi.UpdateStoredBackup.Run(cmd.Context(), a.apiClient(), r), "Saved.")
 		},
 	}
 	addQuotaFlag(cmd, &quota)
@@ -176,7 +177,7 @@ func (a *app) partnerStopCommand() *cobra.Command {
 			if !isConfirmed {
 				return &usageError{errors.New("this deletes what may be the only copy of the partner's files: ask them first, then add --yes")}
 			}
-			return a.printSuccessIfOK(api.StopStoringBackup.Run(cmd.Context(), a.apiClient(), api.BackupPartnerRequest{ID: args[0]}), "The backups are being deleted.")
+			return a.printSuccessIfOK(backupapi.StopStoringBackup.Run(cmd.Context(), a.apiClient(), backupapi.BackupPartnerRequest{ID: args[0]}), "The backups are being deleted.")
 		},
 	}
 	cmd.Flags().BoolVar(&isConfirmed, "yes", false, "confirm that the backups are deleted permanently")

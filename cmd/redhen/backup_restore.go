@@ -14,7 +14,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
 	"redhen/appliance/feature/backups/rebuild"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident/keyfile"
 	"redhen/provision/sleep"
@@ -69,7 +69,7 @@ func (a *app) restoreBackup(ctx context.Context, f restoreFlags) (err error) {
 	}
 	defer b.Close()
 	a.warnBeforeRestore(ctx, c, f.noLAN)
-	keeper := api.KeeperCredentials{Login: f.keeper}
+	keeper := boxapi.KeeperCredentials{Login: f.keeper}
 	if f.IsHeir = f.newKeeper != ""; f.IsHeir {
 		keeper, err = a.promptKeeper(f.newKeeper)
 	} else {
@@ -155,7 +155,7 @@ func (a *app) switchToRestoredCircle(ctx context.Context, box rebuild.Box) (isRu
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
 	for ; ; isRunning = true {
-		if info, err := api.GetBox.Get(ctx, a.apiClient()); err == nil && info.IsClaimed {
+		if info, err := boxapi.GetBox.Get(ctx, a.apiClient()); err == nil && info.IsClaimed {
 			return true, nil
 		} else if !isRunning {
 			if unlock, err := statedir.AcquireLock(a.stateDir); err == nil {

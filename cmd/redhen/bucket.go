@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"redhen/appliance/feature/buckets/bucketapi"
 	"redhen/appliance/files/rewind"
 	"redhen/appliance/frontend/api"
 )
@@ -34,8 +35,8 @@ func (a *app) bucketCommand() *cobra.Command {
 }
 
 // named returns the request for the bucket with the given name.
-func (b *bucketCommands) named(name string) api.BucketRequest {
-	return api.BucketRequest{Bucket: name, As: b.login}
+func (b *bucketCommands) named(name string) bucketapi.BucketRequest {
+	return bucketapi.BucketRequest{Bucket: name, As: b.login}
 }
 
 func (b *bucketCommands) create() *cobra.Command {
@@ -43,7 +44,7 @@ func (b *bucketCommands) create() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "create NAME", Short: "Create a bucket", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			created, err := api.CreateBucket.Call(cmd.Context(), b.apiClient(), api.CreateBucketRequest{As: b.login, Name: args[0], IsUnprotected: unprotected})
+			created, err := bucketapi.CreateBucket.Call(cmd.Context(), b.apiClient(), bucketapi.CreateBucketRequest{As: b.login, Name: args[0], IsUnprotected: unprotected})
 			if err != nil {
 				return err
 			}
@@ -57,7 +58,7 @@ func (b *bucketCommands) create() *cobra.Command {
 	return cmd
 }
 
-func bucketState(b api.Bucket) string {
+func bucketState(b bucketapi.Bucket) string {
 	switch {
 	case b.IsDeleted:
 		return "deleted"
@@ -73,12 +74,12 @@ func (b *bucketCommands) list() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List all buckets, or those of one user", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printResponse(cmd.Context(), b.app, api.ListBuckets, api.UserRequest{As: b.login}, printBuckets)
+			return printResponse(cmd.Context(), b.app, bucketapi.ListBuckets, api.UserRequest{As: b.login}, printBuckets)
 		},
 	}
 }
 
-func printBuckets(w io.Writer, list []api.Bucket) {
+func printBuckets(w io.Writer, list []bucketapi.Bucket) {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	defer table.Flush()
 	fmt.Fprintln(table, "NAME\tSTATE\tOWNER\tMEMBERS\tPUBLIC\tCORS")
@@ -100,7 +101,7 @@ func printBuckets(w io.Writer, list []api.Bucket) {
 }
 
 func (b *bucketCommands) key() *cobra.Command {
-	var request api.AccessKeyRequest
+	var request bucketapi.AccessKeyRequest
 	var all bool
 	cmd := &cobra.Command{
 		Use: "key [NAME]", Short: "Create an access key for one bucket, or for all buckets of a user", Args: cobra.MaximumNArgs(1),
@@ -109,7 +110,7 @@ func (b *bucketCommands) key() *cobra.Command {
 				return &usageError{errors.New("specify either a bucket name or --all")}
 			}
 			request.As = b.login
-			return printResponse(cmd.Context(), b.app, api.CreateAccessKey, request, func(w io.Writer, key api.AccessKey) {
+			return printResponse(cmd.Context(), b.app, bucketapi.CreateAccessKey, request, func(w io.Writer, key bucketapi.AccessKey) {
 				fmt.Fprintf(w, "# Copy the secret now. It is not shown again.\n# The S3 endpoint is the web address of any box.\nAWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n", key.ID, key.Secret)
 			})
 		},
@@ -124,12 +125,12 @@ func (b *bucketCommands) keys() *cobra.Command {
 	return &cobra.Command{
 		Use: "keys", Short: "List the access keys of a user", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printResponse(cmd.Context(), b.app, api.ListAccessKeys, api.UserRequest{As: b.login}, printAccessKeys)
+			return printResponse(cmd.Context(), b.app, bucketapi.ListAccessKeys, api.UserRequest{As: b.login}, printAccessKeys)
 		},
 	}
 }
 
-func printAccessKeys(w io.Writer, list []api.AccessKey) {
+func printAccessKeys(w io.Writer, list []bucketapi.AccessKey) {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	defer table.Flush()
 	fmt.Fprintln(table, "ID\tBUCKET\tACCESS\tLABEL")
@@ -149,7 +150,7 @@ func (b *bucketCommands) revoke() *cobra.Command {
 	return &cobra.Command{
 		Use: "revoke KEY-ID", Short: "Revoke an access key", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return b.printSuccessIfOK(api.RevokeAccessKey.Run(cmd.Context(), b.apiClient(), api.RevokeAccessKeyRequest{ID: args[0], As: b.login}), "Access key revoked.")
+			return b.printSuccessIfOK(bucketapi.RevokeAccessKey.Run(cmd.Context(), b.apiClient(), bucketapi.RevokeAccessKeyRequest{ID: args[0], As: b.login}), "Access key revoked.")
 		},
 	}
 }
@@ -158,7 +159,7 @@ func (b *bucketCommands) member() *cobra.Command {
 	return &cobra.Command{
 		Use: "member NAME LOGIN ROLE", Short: "Set a user's role in a bucket: none, read, write, manage or owner", Args: cobra.ExactArgs(3),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			err := api.SetBucketRole.Run(cmd.Context(), b.apiClient(), api.BucketMemberRequest{BucketRequest: b.named(args[0]), Login: args[1], Role: args[2]})
+			err := bucketapi.SetBucketRole.Run(cmd.Context(), b.apiClient(), bucketapi.BucketMemberRequest{BucketRequest: b.named(args[0]), Login: args[1], Role: args[2]})
 			return b.printSuccessIfOK(err, "The role of %s in %s is now %q.", args[1], args[0], args[2])
 		},
 	}
@@ -171,7 +172,7 @@ func (b *bucketCommands) protect() *cobra.Command {
 			if args[1] != "on" && args[1] != "off" {
 				return &usageError{errors.New("specify on or off")}
 			}
-			return b.printSuccessIfOK(api.ProtectBucket.Run(cmd.Context(), b.apiClient(), api.ProtectBucketRequest{BucketRequest: b.named(args[0]), On: args[1] == "on"}), "Protection of %s is %s.", args[0], args[1])
+			return b.printSuccessIfOK(bucketapi.ProtectBucket.Run(cmd.Context(), b.apiClient(), bucketapi.ProtectBucketRequest{BucketRequest: b.named(args[0]), On: args[1] == "on"}), "Protection of %s is %s.", args[0], args[1])
 		},
 	}
 }
@@ -181,13 +182,13 @@ func (b *bucketCommands) public() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "public NAME on|off [PREFIX...]", Short: "Let anyone read a bucket's objects, or those with the given prefixes", Args: cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			in := api.BucketPublicRequest{BucketRequest: b.named(args[0]), Prefixes: args[2:], IsListable: isListable}
+			in := bucketapi.BucketPublicRequest{BucketRequest: b.named(args[0]), Prefixes: args[2:], IsListable: isListable}
 			if args[1] != "on" && (args[1] != "off" || len(args) > 2 || isListable) {
 				return &usageError{errors.New("specify on with any prefixes and --list, or off alone")}
 			} else if args[1] == "on" && len(args) == 2 {
 				in.Prefixes = []string{""}
 			}
-			return b.printSuccessIfOK(api.SetBucketPublic.Run(cmd.Context(), b.apiClient(), in), "Public access to %s is %s.", args[0], args[1])
+			return b.printSuccessIfOK(bucketapi.SetBucketPublic.Run(cmd.Context(), b.apiClient(), in), "Public access to %s is %s.", args[0], args[1])
 		},
 	}
 	cmd.Flags().BoolVar(&isListable, "list", false, "also let anyone list the names of all objects, even private ones")
@@ -198,8 +199,8 @@ func (b *bucketCommands) cors() *cobra.Command {
 	return &cobra.Command{
 		Use: "cors NAME ORIGIN...|off", Short: "Replace a bucket's CORS rules with one that allows the given websites", Args: cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			in := api.BucketCORSRequest{BucketRequest: b.named(args[0]), Origins: slices.DeleteFunc(args[1:], func(s string) bool { return s == "off" })}
-			return b.printSuccessIfOK(api.SetBucketCORS.Run(cmd.Context(), b.apiClient(), in), "Saved the CORS rules of %s.", args[0])
+			in := bucketapi.BucketCORSRequest{BucketRequest: b.named(args[0]), Origins: slices.DeleteFunc(args[1:], func(s string) bool { return s == "off" })}
+			return b.printSuccessIfOK(bucketapi.SetBucketCORS.Run(cmd.Context(), b.apiClient(), in), "Saved the CORS rules of %s.", args[0])
 		},
 	}
 }
@@ -215,7 +216,7 @@ func (b *bucketCommands) rollback() *cobra.Command {
 			if err != nil {
 				return &usageError{err}
 			}
-			return printResponse(cmd.Context(), b.app, api.RollBackBucket, api.RollbackRequest{BucketRequest: b.named(args[0]), To: to}, func(w io.Writer, result api.RollbackResult) {
+			return printResponse(cmd.Context(), b.app, bucketapi.RollBackBucket, bucketapi.RollbackRequest{BucketRequest: b.named(args[0]), To: to}, func(w io.Writer, result bucketapi.RollbackResult) {
 				fmt.Fprintf(w, "Objects changed: %d. To undo this, run:\n\n    %s bucket rollback %s %s\n", result.ChangedCount, b.program(), args[0], result.UndoTime.Format(time.RFC3339Nano))
 			})
 		},
@@ -226,7 +227,7 @@ func (b *bucketCommands) purgeHistory() *cobra.Command {
 	return &cobra.Command{
 		Use: "purge-history NAME", Short: "Permanently delete the replaced and deleted objects of a bucket", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return b.printSuccessIfOK(api.PurgeBucketHistory.Run(cmd.Context(), b.apiClient(), b.named(args[0])), "Deleted the history of %s. Its current objects are unchanged.", args[0])
+			return b.printSuccessIfOK(bucketapi.PurgeBucketHistory.Run(cmd.Context(), b.apiClient(), b.named(args[0])), "Deleted the history of %s. Its current objects are unchanged.", args[0])
 		},
 	}
 }
@@ -235,7 +236,7 @@ func (b *bucketCommands) remove() *cobra.Command {
 	return &cobra.Command{
 		Use: "remove NAME", Short: "Delete a bucket with its objects", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return b.printSuccessIfOK(api.DeleteBucket.Run(cmd.Context(), b.apiClient(), b.named(args[0])), "Deleted %s. You can undo this for 30 days with: %s bucket restore %[1]s", args[0], b.program())
+			return b.printSuccessIfOK(bucketapi.DeleteBucket.Run(cmd.Context(), b.apiClient(), b.named(args[0])), "Deleted %s. You can undo this for 30 days with: %s bucket restore %[1]s", args[0], b.program())
 		},
 	}
 }
@@ -244,7 +245,7 @@ func (b *bucketCommands) restore() *cobra.Command {
 	return &cobra.Command{
 		Use: "restore NAME", Short: "Restore a bucket that was deleted in the last 30 days", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return b.printSuccessIfOK(api.RestoreBucket.Run(cmd.Context(), b.apiClient(), b.named(args[0])), "Restored %s.", args[0])
+			return b.printSuccessIfOK(bucketapi.RestoreBucket.Run(cmd.Context(), b.apiClient(), b.named(args[0])), "Restored %s.", args[0])
 		},
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 )
 
 // isBehindProxy evaluates the flag --behind-proxy. The file system must be rooted at /.
@@ -67,7 +68,7 @@ func (a *app) healthCheckCommand() *cobra.Command {
 
 // checkHealth returns an error unless the box has started normally and answers on its web port.
 func (a *app) checkHealth(ctx context.Context) error {
-	box, err := api.GetBox.Get(ctx, a.apiClient())
+	box, err := boxapi.GetBox.Get(ctx, a.apiClient())
 	switch {
 	case err != nil:
 		return err
@@ -76,5 +77,5 @@ func (a *app) checkHealth(ctx context.Context) error {
 	case box.WebAddress == "" || a.remote != nil:
 		return nil
 	}
-	return api.CheckWebServer(ctx, box.WebAddress)
+	return boxapi.CheckWebServer(ctx, box.WebAddress)
 }

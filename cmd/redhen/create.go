@@ -8,21 +8,22 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 )
 
 func (a *app) createCommand() *cobra.Command {
-	var f api.CreateCircleRequest
+	var f boxapi.CreateCircleRequest
 	cmd := &cobra.Command{
 		Use: "create", Aliases: []string{"found"}, Short: "Create a circle on a new box", Args: cobra.NoArgs,
 		Annotations: stdinHelpAnnotation("the password"),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			if err := cmp.Or(a.apiClient().Check(api.Declaration(api.CreateCircle)), requireFlags(cmd, "circle", "house", "box", "keeper")); err != nil {
+			if err := cmp.Or(a.apiClient().Check(api.Declaration(boxapi.CreateCircle)), requireFlags(cmd, "circle", "house", "box", "keeper")); err != nil {
 				return err
 			}
 			if f.KeeperCredentials, err = a.promptKeeper(f.KeeperCredentials.Login); err != nil {
 				return err
 			}
-			err = api.CreateCircle.Run(cmd.Context(), a.apiClient(), f)
+			err = boxapi.CreateCircle.Run(cmd.Context(), a.apiClient(), f)
 			return a.printSuccessIfOK(err, "Created circle %s with box %s at %s. %s can now log in. Invite a second house with: redhen invite box", f.CircleName, f.BoxName, f.HouseName, f.KeeperCredentials.Login)
 		},
 	}
@@ -40,8 +41,8 @@ func (a *app) addBoxIdentityFlags(cmd *cobra.Command, house, box, keeper *string
 
 // promptKeeper builds the keeper of a new box from the name that the user typed, which may be a
 // full name or a login name. It then reads the keeper's password.
-func (a *app) promptKeeper(typed string) (api.KeeperCredentials, error) {
-	k := api.KeeperCredentials{Login: account.NormalizeLoginName(typed)}
+func (a *app) promptKeeper(typed string) (boxapi.KeeperCredentials, error) {
+	k := boxapi.KeeperCredentials{Login: account.NormalizeLoginName(typed)}
 	if errors.Is(account.CheckLoginName(k.Login), account.ErrInvalidLoginName) {
 		k.Login, k.FullName = account.SuggestLoginName(typed), typed
 	}

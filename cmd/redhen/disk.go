@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"redhen/appliance/feature/maintenance"
 	"redhen/appliance/frontend/api"
 )
 
@@ -19,9 +20,9 @@ func (a *app) diskCommand() *cobra.Command {
 			"box keeps serving while it copies, and then restarts automatically.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if showsStatus {
-				return printResponse(cmd.Context(), a, api.GetDataDiskStatus, api.None{}, printDiskStatus)
+				return printResponse(cmd.Context(), a, maintenance.GetDataDiskStatus, api.None{}, printDiskStatus)
 			}
-			list, err := api.ListDataDisks.Get(cmd.Context(), a.apiClient())
+			list, err := maintenance.ListDataDisks.Get(cmd.Context(), a.apiClient())
 			if err != nil {
 				return err
 			}
@@ -31,7 +32,7 @@ func (a *app) diskCommand() *cobra.Command {
 			if confirmedName == "" {
 				confirmedName = a.promptDiskName(args[0], list)
 			}
-			d, err := api.ChooseDataDisk.Call(cmd.Context(), a.apiClient(), api.ChooseDataDiskRequest{Device: args[0], TypedName: confirmedName})
+			d, err := maintenance.ChooseDataDisk.Call(cmd.Context(), a.apiClient(), maintenance.ChooseDataDiskRequest{Device: args[0], TypedName: confirmedName})
 			if err != nil {
 				return err
 			}
@@ -43,7 +44,7 @@ func (a *app) diskCommand() *cobra.Command {
 	return cmd
 }
 
-func printDiskStatus(w io.Writer, s api.DataDiskStatus) {
+func printDiskStatus(w io.Writer, s maintenance.DataDiskStatus) {
 	switch {
 	case s.Activity == "":
 		fmt.Fprintln(w, "No move is in progress.")
@@ -56,7 +57,7 @@ func printDiskStatus(w io.Writer, s api.DataDiskStatus) {
 	}
 }
 
-func printDisks(w io.Writer, list []api.DataDisk) {
+func printDisks(w io.Writer, list []maintenance.DataDisk) {
 	for _, d := range list {
 		fmt.Fprintf(w, "%s: %s; its name is “%s”%s\n", d.Device, d.Description, d.Name, boxDataWarning(d))
 	}
@@ -66,7 +67,7 @@ func printDisks(w io.Writer, list []api.DataDisk) {
 }
 
 // boxDataWarning returns a warning if the disk may contain data, and "" otherwise.
-func boxDataWarning(d api.DataDisk) string {
+func boxDataWarning(d maintenance.DataDisk) string {
 	switch {
 	case d.MayHoldBoxData:
 		return "; it contains a box's data, and erasing it loses anything that is not backed up in another house"
@@ -78,7 +79,7 @@ func boxDataWarning(d api.DataDisk) string {
 
 // promptDiskName asks the user to type the name of the disk that is to be erased. The box checks
 // the name and rejects a wrong or empty one.
-func (a *app) promptDiskName(device string, list []api.DataDisk) string {
+func (a *app) promptDiskName(device string, list []maintenance.DataDisk) string {
 	for _, d := range list {
 		if d.Device == device {
 			fmt.Fprintf(a.stderr, "Everything on %s (%s) will be erased%s. Type its name, “%s”, to confirm: ", d.Device, d.Description, boxDataWarning(d), d.Name)

@@ -3,7 +3,7 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/maintenance"
 )
 
 // dismissCommand returns the command "redhen dismiss".
@@ -14,7 +14,7 @@ func (a *app) dismissCommand() *cobra.Command {
 			"removed. NAME is a username or the name of a space, and the command covers all spaces of that owner.\n" +
 			"Nothing is deleted. If the box returns, its changes are still backed up.",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			err := api.DismissStrandedWrites.Run(cmd.Context(), a.apiClient(), api.StrandedWritesRequest{Space: args[0]})
+			err := maintenance.DismissStrandedWrites.Run(cmd.Context(), a.apiClient(), maintenance.StrandedWritesRequest{Space: args[0]})
 			return a.printSuccessIfOK(err, "Dismissed the warning in all houses.")
 		},
 	}

@@ -10,34 +10,36 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"redhen/appliance/feature/maintenance"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/status"
 	"redhen/provision/p2p/netaddr"
 )
 
 // doctorReport is the output of "redhen doctor".
 type doctorReport struct {
-	BoxInfo api.BoxInfo    `json:"box"`
+	BoxInfo boxapi.BoxInfo `json:"box"`
 	Houses  []status.House `json:"houses,omitempty"`
 	Faults  []status.Fault `json:"faults,omitempty"`
 
-	PublicDHT   status.DiscoveryStatus `json:"strangers"`
-	Directories []api.Directory        `json:"directories,omitempty"`
-	CircleKey   string                 `json:"key,omitempty"` // the circle's ID, to pass to "redhen relay --allow" on a rented server
+	PublicDHT   status.DiscoveryStatus  `json:"strangers"`
+	Directories []maintenance.Directory `json:"directories,omitempty"`
+	CircleKey   string                  `json:"key,omitempty"` // the circle's ID, to pass to "redhen relay --allow" on a rented server
 
-	RemoteAccess *api.DomainStatus `json:"remoteAccess,omitempty"` // nil if the box cannot read the settings
+	RemoteAccess *boxapi.DomainStatus `json:"remoteAccess,omitempty"` // nil if the box cannot read the settings
 
 	webURL string
 }
 
 func (a *app) doctorCommand() *cobra.Command {
 	var publicDHT string
-	var change api.DirectorySettings
+	var change maintenance.DirectorySettings
 	var check bool
 	cmd := &cobra.Command{
 		Use: "doctor", Short: "Diagnose the connection to each house and suggest fixes", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			switch isChanged := change != (api.DirectorySettings{}); {
+			switch isChanged := change != (maintenance.DirectorySettings{}); {
 			case publicDHT != "" && (isChanged || check), isChanged && check:
 				return &usageError{errors.New("--strangers, --check-directories and the settings of single directories need separate commands")}
 			case publicDHT != "":
@@ -47,7 +49,7 @@ func (a *app) doctorCommand() *cobra.Command {
 			case check:
 				return a.checkDirectories(cmd.Context())
 			}
-			box, err := api.GetBox.Get(cmd.Context(), a.apiClient())
+			box, err := boxapi.GetBox.Get(cmd.Context(), a.apiClient())
 			if err != nil {
 				return err
 			}
@@ -55,14 +57,14 @@ func (a *app) doctorCommand() *cobra.Command {
 				return api.DegradedError(box.DegradedReason)
 			}
 			f := doctorReport{BoxInfo: box, webURL: a.webBaseURL(cmd.Context())}
-			f.Directories, _ = api.ListDirectories.Get(cmd.Context(), a.apiClient()) // a box of an older release has no such route
+			f.Directories, _ = maintenance.ListDirectories.Get(cmd.Context(), a.apiClient()) // a box of an older release has no such route
 			if box.IsClaimed {
-				r, err := api.GetStatus.Get(cmd.Context(), a.apiClient())
+				r, err := boxapi.GetStatus.Get(cmd.Context(), a.apiClient())
 				if err != nil {
 					return err
 				}
 				f.Houses, f.Faults, f.PublicDHT, f.CircleKey = r.Houses, r.Faults, r.Discovery, r.CircleID
-				if n, err := api.GetDomain.Get(cmd.Context(), a.apiClient()); err == nil { // the rest of the diagnosis is useful without it
+				if n, err := boxapi.GetDomain.Get(cmd.Context(), a.apiClient()); err == nil { // the rest of the diagnosis is useful without it
 					f.RemoteAccess = &n
 				}
 			}
@@ -84,7 +86,7 @@ func (a *app) setPublicDHT(ctx context.Context, setting string) error {
 	if setting != "on" && setting != "off" {
 		return &usageError{fmt.Errorf("--strangers %q: must be on or off", setting)}
 	}
-	if err := api.SetPublicDHT.Run(ctx, a.apiClient(), api.ToggleRequest{On: setting == "on"}); err != nil {
+	if err := maintenance.SetPublicDHT.Run(ctx, a.apiClient(), api.ToggleRequest{On: setting == "on"}); err != nil {
 		return err
 	}
 	if setting == "on" {
@@ -126,7 +128,7 @@ func (r doctorReport) writeText(w io.Writer) {
 }
 
 // describeAddresses describes the addresses at which other boxes can connect to this one.
-func describeAddresses(b api.BoxInfo) string {
+func describeAddresses(b boxapi.BoxInfo) string {
 	var public, private []string
 	for _, a := range b.PeerAddresses {
 		if netaddr.IsPublic(a.Addr()) {

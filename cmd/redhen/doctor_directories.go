@@ -7,21 +7,22 @@ import (
 	"slices"
 	"strings"
 
+	"redhen/appliance/feature/maintenance"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 )
 
 // changeDirectories changes the settings of the public directories and prints their new status.
-func (a *app) changeDirectories(ctx context.Context, change api.DirectorySettings) error {
-	if err := api.ChangeDirectories.Run(ctx, a.apiClient(), change); err != nil {
+func (a *app) changeDirectories(ctx context.Context, change maintenance.DirectorySettings) error {
+	if err := maintenance.ChangeDirectories.Run(ctx, a.apiClient(), change); err != nil {
 		return err
 	}
-	return printResponse(ctx, a, api.ListDirectories, api.None{}, printDirectories)
+	return printResponse(ctx, a, maintenance.ListDirectories, api.None{}, printDirectories)
 }
 
 // printDirectories prints what the box has seen of each public directory.
-func printDirectories(w io.Writer, all []api.Directory) {
+func printDirectories(w io.Writer, all []maintenance.Directory) {
 	for _, d := range all {
 		state := "on, and has not answered since the box started"
 		switch {
@@ -47,7 +48,7 @@ func (a *app) checkDirectories(ctx context.Context) error {
 	if !a.jsonOutput {
 		fmt.Fprintln(a.stderr, i18n.English().Translate("directories.check.now"))
 	}
-	checks, err := api.CheckDirectories.Get(ctx, a.apiClient())
+	checks, err := maintenance.CheckDirectories.Get(ctx, a.apiClient())
 	if err != nil {
 		return err
 	}
@@ -57,7 +58,7 @@ func (a *app) checkDirectories(ctx context.Context) error {
 		}
 		fmt.Fprintln(w, i18n.English().Translate("directories.check.limit"))
 	})
-	if err == nil && !slices.ContainsFunc(checks, func(c api.DirectoryCheck) bool { return c.IsReread }) {
+	if err == nil && !slices.ContainsFunc(checks, func(c maintenance.DirectoryCheck) bool { return c.IsReread }) {
 		return &api.Error{Code: "no-directory", Message: "No public directory returned a test record. Nothing is lost. Check that a directory is on, and that this network allows outgoing UDP."}
 	}
 	return err

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/status"
 	"redhen/appliance/public/domain"
 )
@@ -17,7 +17,7 @@ import (
 func TestDoctorReport_ExplainsReachability(t *testing.T) {
 	at := time.Date(2026, 11, 12, 14, 2, 0, 0, time.Local)
 	f := doctorReport{
-		BoxInfo: api.BoxInfo{IsClaimed: true, PeerPort: 4717, WebAddress: "127.0.0.1:8080", PeerAddresses: []netip.AddrPort{
+		BoxInfo: boxapi.BoxInfo{IsClaimed: true, PeerPort: 4717, WebAddress: "127.0.0.1:8080", PeerAddresses: []netip.AddrPort{
 			netip.MustParseAddrPort("192.168.1.5:4717"), netip.MustParseAddrPort("93.184.216.34:4717")}},
 		Houses: []status.House{
 			{Name: "Mill Lane", IsLocal: true, Connection: status.Connection{Kind: status.ConnLocal, Description: "this house"},
@@ -27,7 +27,7 @@ func TestDoctorReport_ExplainsReachability(t *testing.T) {
 				ConnectivityDiagnosis: status.ConnectivityDiagnosis{Reason: "The routers let no direct way be found."}},
 			{Name: "Hill Farm", Connection: status.Connection{Kind: status.ConnOffline, Description: "not since 14:02", Since: at}},
 		},
-		RemoteAccess: &api.DomainStatus{Domain: "hens.example.org", Port: 8443, Works: true, CertExpiry: at, Reachability: domain.Reachability{
+		RemoteAccess: &boxapi.DomainStatus{Domain: "hens.example.org", Port: 8443, Works: true, CertExpiry: at, Reachability: domain.Reachability{
 			Verdict: domain.VerdictOneHouse, OnlyHouse: "Oak Street",
 			Houses: []domain.HouseReachability{{Name: "Oak Street", IPv4: domain.Check{Result: domain.Reachable, By: "Mill Lane", At: at}}}}},
 		PublicDHT: status.DiscoveryStatus{Description: "A relay passes it on."}, CircleKey: "0a0b",
@@ -57,7 +57,7 @@ func TestDoctorReport_ExplainsReachability(t *testing.T) {
 		}
 	}
 	out.Reset()
-	doctorReport{BoxInfo: api.BoxInfo{IsClaimed: true, PeerPort: 5}}.writeText(&out)
+	doctorReport{BoxInfo: boxapi.BoxInfo{IsClaimed: true, PeerPort: 5}}.writeText(&out)
 	for _, want := range []string{"web interface is off", "no known public address", "No other problems found."} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("does not say %q:\n%s", want, out.String())

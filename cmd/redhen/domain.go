@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/i18n/userinput"
 	"redhen/appliance/public/domain"
 )
@@ -20,14 +21,14 @@ func (a *app) domainCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "domain", Aliases: []string{"name"}, Short: "Show or set the circle's public domain name", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printResponse(cmd.Context(), a, api.GetDomain, api.None{}, a.printDomainStatus)
+			return printResponse(cmd.Context(), a, boxapi.GetDomain, api.None{}, a.printDomainStatus)
 		},
 	}
 	cmd.AddCommand(a.routerTestCommand(), a.domainSetCommand(), a.acceptRelayCommand(), a.leaveRelayCommand(), a.endFormerNameCommand(), a.ctSearchCommand())
 	cmd.AddCommand(&cobra.Command{
 		Use: "remove", Short: "Remove the public name; its records at the DNS provider stay", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			err := api.RemoveDomain.Run(cmd.Context(), a.apiClient(), api.None{})
+			err := boxapi.RemoveDomain.Run(cmd.Context(), a.apiClient(), api.None{})
 			return a.printSuccessIfOK(err, "Removed the circle's public name. Local access is unaffected. Delete any remaining DNS records at the provider.")
 		},
 	}, &cobra.Command{
@@ -44,7 +45,7 @@ func (a *app) setServeVisitors(ctx context.Context, setting string) error {
 	if setting != "on" && setting != "off" {
 		return &usageError{fmt.Errorf("visitors %q: must be on or off", setting)}
 	}
-	if err := api.SetServeVisitors.Run(ctx, a.apiClient(), api.ToggleRequest{On: setting == "on"}); err != nil {
+	if err := boxapi.SetServeVisitors.Run(ctx, a.apiClient(), api.ToggleRequest{On: setting == "on"}); err != nil {
 		return err
 	}
 	if setting == "on" {
@@ -58,7 +59,7 @@ func (a *app) setHomeOnly(ctx context.Context, typed string) error {
 	if setting != "on" && setting != "off" {
 		return &usageError{fmt.Errorf("home-only %q: must be on or off", typed)}
 	}
-	if err := api.SetHomeOnly.Run(ctx, a.apiClient(), api.ToggleRequest{On: setting == "on"}); err != nil {
+	if err := boxapi.SetHomeOnly.Run(ctx, a.apiClient(), api.ToggleRequest{On: setting == "on"}); err != nil {
 		return err
 	}
 	return a.printNewName(ctx)
@@ -154,7 +155,7 @@ func (a *app) setDomain(ctx context.Context, f domainFlags) error {
 	if err != nil {
 		return err
 	}
-	if err := api.SetDomain.Run(ctx, a.apiClient(), f.settings); err != nil {
+	if err := boxapi.SetDomain.Run(ctx, a.apiClient(), f.settings); err != nil {
 		return err
 	}
 	return a.printNewName(ctx)
@@ -162,7 +163,7 @@ func (a *app) setDomain(ctx context.Context, f domainFlags) error {
 
 // printNewName confirms the name that the box has stored, with the port that it has chosen.
 func (a *app) printNewName(ctx context.Context) error {
-	n, err := api.GetDomain.Get(ctx, a.apiClient())
+	n, err := boxapi.GetDomain.Get(ctx, a.apiClient())
 	if err != nil {
 		return err
 	}
@@ -178,11 +179,11 @@ func (a *app) routerTestCommand() *cobra.Command {
 		Long: "Test which houses and relays can be reached from the internet. This takes up to 30 seconds.\n" +
 			"Without a public name, each box asks its router to open ports 443 and 8443 for two minutes.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			result, err := api.TestRouters.Get(cmd.Context(), a.apiClient())
+			result, err := boxapi.TestRouters.Get(cmd.Context(), a.apiClient())
 			if err != nil {
 				return err
 			}
-			n, err := api.GetDomain.Get(cmd.Context(), a.apiClient())
+			n, err := boxapi.GetDomain.Get(cmd.Context(), a.apiClient())
 			if err != nil {
 				return err
 			}
@@ -220,7 +221,7 @@ func (a *app) acceptRelayInvitation(ctx context.Context, link string, f domainFl
 		return err
 	}
 	s := f.settings
-	err := api.AcceptRelayInvitation.Run(ctx, a.apiClient(), api.RelayInvitationRequest{
+	err := boxapi.AcceptRelayInvitation.Run(ctx, a.apiClient(), boxapi.RelayInvitationRequest{
 		Invitation: link, Label: s.Domain, ACMEDirectoryURL: s.ACMEDirectoryURL, RootCAs: s.RootCAs, ACMEContactEmail: s.ACMEContactEmail, Resolvers: s.Resolvers,
 	})
 	if err != nil {
@@ -236,7 +237,7 @@ func (a *app) leaveRelayCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "leave RELAY", Short: "Stop using a relay whose invitation the circle accepted", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			err := api.LeaveRelay.Run(cmd.Context(), a.apiClient(), api.NameRequest{Name: args[0]})
+			err := boxapi.LeaveRelay.Run(cmd.Context(), a.apiClient(), boxapi.NameRequest{Name: args[0]})
 			return a.printSuccessIfOK(err, "The circle no longer uses the relay %s.", args[0])
 		},
 	}
@@ -246,7 +247,7 @@ func (a *app) endFormerNameCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "end NAME", Short: "Stop serving a former name, and log out the apps that still use it", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			err := api.RemoveFormerName.Run(cmd.Context(), a.apiClient(), api.NameRequest{Name: args[0]})
+			err := boxapi.RemoveFormerName.Run(cmd.Context(), a.apiClient(), boxapi.NameRequest{Name: args[0]})
 			return a.printSuccessIfOK(err, "Ended the former name %s. Apps that still used it must be connected again.", args[0])
 		},
 	}
@@ -258,11 +259,11 @@ func (a *app) ctSearchCommand() *cobra.Command {
 		Long: "Choose where the circle searches daily for certificates that others have obtained for its name.\n" +
 			"URL is the base URL of a service with the API of Cert Spotter, which is the default.",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			request := api.CTSearchRequest{CTSearch: args[0]}
+			request := boxapi.CTSearchRequest{CTSearch: args[0]}
 			if args[0] == "default" {
 				request.CTSearch = ""
 			}
-			err := api.SetCTSearch.Run(cmd.Context(), a.apiClient(), request)
+			err := boxapi.SetCTSearch.Run(cmd.Context(), a.apiClient(), request)
 			return a.printSuccessIfOK(err, "Set the Certificate Transparency search to %s.", args[0])
 		},
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/reachability"
 	"redhen/appliance/i18n"
 	"redhen/appliance/public/domain"
@@ -14,7 +14,7 @@ import (
 )
 
 // printDomainStatus prints the status of the circle's public domain name and its certificate.
-func (a *app) printDomainStatus(w io.Writer, n api.DomainStatus) {
+func (a *app) printDomainStatus(w io.Writer, n boxapi.DomainStatus) {
 	if n.Domain == "" {
 		fmt.Fprintln(w, "The circle has no public name, so it works at home only. To find the easiest way to get one, run redhen domain test")
 		printRelayUsage(w, n.Relays)
@@ -48,7 +48,7 @@ func (a *app) printDomainStatus(w io.Writer, n api.DomainStatus) {
 	printRemoteAccess(w, n)
 }
 
-func printAddresses(w io.Writer, n api.DomainStatus) {
+func printAddresses(w io.Writer, n boxapi.DomainStatus) {
 	fmt.Fprintf(w, "Web address: https://%s/\n", n.WithPort(n.Domain))
 	if n.HomeOnly {
 		fmt.Fprintln(w, "The name is for HTTPS at home only, so invitations and links do not use it.")
@@ -72,7 +72,7 @@ func printAddresses(w io.Writer, n api.DomainStatus) {
 	}
 }
 
-func (a *app) printFormerNames(w io.Writer, names []api.FormerName) {
+func (a *app) printFormerNames(w io.Writer, names []boxapi.FormerName) {
 	for _, former := range names {
 		fmt.Fprintf(w, "\nFormer name: %s. To end it, run %s domain end %[1]s\n", former.Name, a.program())
 		for _, app := range former.Apps {
@@ -82,7 +82,7 @@ func (a *app) printFormerNames(w io.Writer, names []api.FormerName) {
 }
 
 // printRemoteAccess prints the section "Can we be reached?".
-func printRemoteAccess(w io.Writer, n api.DomainStatus) {
+func printRemoteAccess(w io.Writer, n boxapi.DomainStatus) {
 	tr := i18n.English()
 	if n.Domain == "" {
 		fmt.Fprintf(w, "\n%s No. Without a public name, the circle works at home only. Start with redhen domain test\n", tr.Translate("reach.title"))
@@ -96,7 +96,7 @@ func printRemoteAccess(w io.Writer, n api.DomainStatus) {
 }
 
 // printPhoneTest prints a QR code of the public name, once the name has a certificate.
-func printPhoneTest(w io.Writer, n api.DomainStatus) {
+func printPhoneTest(w io.Writer, n boxapi.DomainStatus) {
 	host := n.WithPort(n.Domain)
 	if code, err := qr.Encode("https://" + host + "/"); err == nil && !n.CertExpiry.IsZero() && !n.HomeOnly {
 		fmt.Fprintf(w, "\n%s\n%s", i18n.English().Translate("remote.phone.text", "name", host), code.TerminalText())

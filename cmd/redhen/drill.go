@@ -9,12 +9,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/account"
+	"redhen/appliance/feature/maintenance"
 	"redhen/appliance/feature/maintenance/drill"
 	"redhen/appliance/frontend/api"
 )
 
 func (a *app) drillCommand() *cobra.Command {
-	var o api.DrillRequest
+	var o maintenance.DrillRequest
 	var last, refuse, allow bool
 	cmd := &cobra.Command{
 		Use: "drill HOUSE", Short: "Simulate a one-minute outage of a house and check that the others keep working",
@@ -47,12 +48,12 @@ func (a *app) drillCommand() *cobra.Command {
 	return cmd
 }
 
-func (a *app) runDrill(ctx context.Context, o api.DrillRequest) (err error) {
+func (a *app) runDrill(ctx context.Context, o maintenance.DrillRequest) (err error) {
 	o.KeeperLogin = account.NormalizeLoginName(o.KeeperLogin)
 	if o.Password, err = a.readPasswordOf(o.KeeperLogin); err != nil {
 		return err
 	}
-	last, err := api.RunDrill.Call(ctx, a.apiClient(), o, func(s api.DrillProgress) { a.printDrillStep(o.HouseName, s) })
+	last, err := maintenance.RunDrill.Call(ctx, a.apiClient(), o, func(s maintenance.DrillProgress) { a.printDrillStep(o.HouseName, s) })
 	if err != nil {
 		return err
 	}
@@ -61,7 +62,7 @@ func (a *app) runDrill(ctx context.Context, o api.DrillRequest) (err error) {
 
 // printDrillStep prints one progress step of a drill, a test in which the named house goes offline
 // for a minute while the other houses check that they still work.
-func (a *app) printDrillStep(house string, s api.DrillProgress) {
+func (a *app) printDrillStep(house string, s maintenance.DrillProgress) {
 	switch {
 	case a.jsonOutput:
 		json.NewEncoder(a.stdout).Encode(s)
@@ -78,7 +79,7 @@ func (a *app) printDrillStep(house string, s api.DrillProgress) {
 
 // formatDrillBoxResult describes whether logging in, reading and writing worked at one box during a
 // drill, a test in which another house goes offline for a minute.
-func formatDrillBoxResult(p api.DrillBoxResult) string {
+func formatDrillBoxResult(p maintenance.DrillBoxResult) string {
 	yesNo := func(ok bool) string {
 		if ok {
 			return "yes"
@@ -88,12 +89,12 @@ func formatDrillBoxResult(p api.DrillBoxResult) string {
 	return fmt.Sprintf("    %s: log in %s, read %s, write %s; copies: %d, after %.1f s", p.BoxName, yesNo(p.LoginOK), yesNo(p.ReadOK), yesNo(p.WriteOK), p.TestWriteCopies, p.DurationSeconds)
 }
 
-func (a *app) printDrillReport(r api.DrillReport) error {
+func (a *app) printDrillReport(r maintenance.DrillReport) error {
 	return a.printResult(r, func(w io.Writer) { fmt.Fprintln(w, r.Message) })
 }
 
 func (a *app) printLastDrill(ctx context.Context) error {
-	return printResponse(ctx, a, api.GetDrillReport, api.None{}, func(w io.Writer, r api.DrillReport) {
+	return printResponse(ctx, a, maintenance.GetDrillReport, api.None{}, func(w io.Writer, r maintenance.DrillReport) {
 		fmt.Fprintf(w, "%s, started by %s\n", r.StartedAt.Format("2 Jan 2006 15:04"), r.KeeperName)
 		for _, p := range r.BoxResults {
 			fmt.Fprintln(w, formatDrillBoxResult(p))
@@ -103,7 +104,7 @@ func (a *app) printLastDrill(ctx context.Context) error {
 }
 
 func (a *app) setDrillConsent(ctx context.Context, consents bool) error {
-	if err := api.SetDrillConsent.Run(ctx, a.apiClient(), api.DrillConsentRequest{Consents: consents}); err != nil {
+	if err := maintenance.SetDrillConsent.Run(ctx, a.apiClient(), maintenance.DrillConsentRequest{Consents: consents}); err != nil {
 		return err
 	}
 	if consents {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/eventlog"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -20,7 +20,7 @@ func (a *app) eventLogCommand() *cobra.Command {
 			if limit < 1 || limit > circlestate.MaxEvents {
 				limit = circlestate.MaxEvents // the log holds no more
 			}
-			return printResponse(cmd.Context(), a, api.ListEvents, api.EventsRequest{Limit: limit}, func(w io.Writer, events []eventlog.Line) {
+			return printResponse(cmd.Context(), a, boxapi.ListEvents, boxapi.EventsRequest{Limit: limit}, func(w io.Writer, events []eventlog.Line) {
 				for _, l := range events {
 					fmt.Fprintf(w, "%s %s  %s %s\n", l.DayLabel, l.Time.Format("15:04"), l.Description, l.DataLossText)
 				}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"redhen/appliance/feature/files/fileapi"
 	"redhen/appliance/feature/websites/draft"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
@@ -42,7 +43,7 @@ func (a *app) exportCommand() *cobra.Command {
 			}
 			defer e.root.Close()
 			if all {
-				e.tree = api.AccountTree(e.client, args[0])
+				e.tree = fileapi.AccountTree(e.client, args[0])
 			}
 			if err := e.exportAll(cmd.Context()); err != nil {
 				if apiErr, ok := errors.AsType[*api.Error](err); ok && a.remote == nil && apiErr.Code == api.CodeBoxNotRunning {
@@ -78,9 +79,9 @@ func (a *app) exportCommand() *cobra.Command {
 	return cmd
 }
 
-// treeReader reads the tree of an export. [api.TreeClient] implements it.
+// treeReader reads the tree of an export. [fileapi.TreeClient] implements it.
 type treeReader interface {
-	List(ctx context.Context, path string) ([]api.FileEntry, error)
+	List(ctx context.Context, path string) ([]fileapi.FileEntry, error)
 	Download(ctx context.Context, path string, sidecar bool, w io.Writer) error
 }
 
@@ -93,9 +94,9 @@ type spaceExporter struct {
 	root                                   *os.Root
 	numFiles, numFolders                   int
 	retrier                                zipstream.Retrier
-	tempFileName                           string          // temporary name of a file until it is complete
-	tooDeepFolders                         []api.FileEntry // folders to export at the top level because their path would be too long
-	renamedReportLines, missingReportLines []string        // lines for the final summary, one per renamed or missing file or folder
+	tempFileName                           string              // temporary name of a file until it is complete
+	tooDeepFolders                         []fileapi.FileEntry // folders to export at the top level because their path would be too long
+	renamedReportLines, missingReportLines []string            // lines for the final summary, one per renamed or missing file or folder
 }
 
 func newSpaceExporter(client *api.Client, space, dir string) (*spaceExporter, error) {
@@ -113,7 +114,7 @@ func newSpaceExporter(client *api.Client, space, dir string) (*spaceExporter, er
 	if err != nil {
 		return nil, &usageError{err}
 	}
-	return &spaceExporter{client: client, spaceName: space, tree: api.SpaceTree(client, space), root: root, tempFileName: "unfinished-" + rand.Text()[:8] + ".part"}, nil
+	return &spaceExporter{client: client, spaceName: space, tree: fileapi.SpaceTree(client, space), root: root, tempFileName: "unfinished-" + rand.Text()[:8] + ".part"}, nil
 }
 
 // maxExportPathLen limits the length of a folder's path, in bytes. Programs cannot open a path of
@@ -130,11 +131,11 @@ type exportDir struct {
 // be read or written are skipped and recorded for the summary. It fails only if it cannot start or
 // if ctx is done.
 func (e *spaceExporter) exportAll(ctx context.Context) error {
-	if err := api.ListSpaces.Run(ctx, e.client, api.None{}); err != nil { // fails without retries
+	if err := fileapi.ListSpaces.Run(ctx, e.client, api.None{}); err != nil { // fails without retries
 		return err
 	}
 	list, err := e.listWithRetry(ctx, "/")
-	if isNotFound(err) && e.tree == api.SpaceTree(e.client, e.spaceName) {
+	if isNotFound(err) && e.tree == fileapi.SpaceTree(e.client, e.spaceName) {
 		list, err = e.switchToTitle(ctx, err)
 	}
 	if err != nil {
@@ -144,7 +145,7 @@ func (e *spaceExporter) exportAll(ctx context.Context) error {
 }
 
 // exportTopLevel exports the entries of the tree's root, and everything below them.
-func (e *spaceExporter) exportTopLevel(ctx context.Context, list []api.FileEntry) error {
+func (e *spaceExporter) exportTopLevel(ctx context.Context, list []fileapi.FileEntry) error {
 	top := &exportDir{path: "."}
 	e.exportEntries(ctx, list, top)
 	for len(e.tooDeepFolders) > 0 {
@@ -156,14 +157,14 @@ func (e *spaceExporter) exportTopLevel(ctx context.Context, list []api.FileEntry
 
 // switchToTitle makes e export the album, shared folder or site whose title the user gave instead of
 // a space name, and lists its top level. It returns notFound if there is none.
-func (e *spaceExporter) switchToTitle(ctx context.Context, notFound error) ([]api.FileEntry, error) {
-	spaces, err := api.ListSpaces.Get(ctx, e.client)
+func (e *spaceExporter) switchToTitle(ctx context.Context, notFound error) ([]fileapi.FileEntry, error) {
+	spaces, err := fileapi.ListSpaces.Get(ctx, e.client)
 	var choices []string
 	for _, sp := range spaces {
 		if sp.Title == "" || collation.FoldTyped(sp.Title) != collation.FoldTyped(e.spaceName) {
 			continue
 		}
-		if _, err := e.client.ListDir(ctx, sp.Name, "/"); !isNotFound(err) { // a deleted album is still listed
+		if _, err := fileapi.SpaceTree(e.client, sp.Name).List(ctx, "/"); !isNotFound(err) { // a deleted album is still listed
 			choices = append(choices, fmt.Sprintf("%s (owner: %s)", sp.Name, sp.OwnerLogin))
 		}
 	}
@@ -173,12 +174,12 @@ func (e *spaceExporter) switchToTitle(ctx context.Context, notFound error) ([]ap
 		return nil, &usageError{fmt.Errorf("several spaces have the title %q: export one of %s", e.spaceName, strings.Join(choices, ", "))}
 	}
 	e.spaceName, _, _ = strings.Cut(choices[0], " ")
-	e.tree = api.SpaceTree(e.client, e.spaceName)
+	e.tree = fileapi.SpaceTree(e.client, e.spaceName)
 	return e.listWithRetry(ctx, "/")
 }
 
 // exportEntries exports the entries of one folder, and records those that fail.
-func (e *spaceExporter) exportEntries(ctx context.Context, list []api.FileEntry, into *exportDir) {
+func (e *spaceExporter) exportEntries(ctx context.Context, list []fileapi.FileEntry, into *exportDir) {
 	for _, f := range list {
 		into.Reserve(cmp.Or(f.SaveAs, f.Name))
 	}
@@ -201,7 +202,7 @@ func (e *spaceExporter) exportEntries(ctx context.Context, list []api.FileEntry,
 }
 
 // exportFolder exports a folder of the space recursively.
-func (e *spaceExporter) exportFolder(ctx context.Context, f api.FileEntry, into *exportDir) error {
+func (e *spaceExporter) exportFolder(ctx context.Context, f fileapi.FileEntry, into *exportDir) error {
 	list, err := e.listWithRetry(ctx, f.Path)
 	if err != nil {
 		return err
@@ -214,7 +215,7 @@ func (e *spaceExporter) exportFolder(ctx context.Context, f api.FileEntry, into 
 	return err
 }
 
-func (e *spaceExporter) listWithRetry(ctx context.Context, dir string) (list []api.FileEntry, err error) {
+func (e *spaceExporter) listWithRetry(ctx context.Context, dir string) (list []fileapi.FileEntry, err error) {
 	e.retrier.Do(ctx, func() bool {
 		list, err = e.tree.List(ctx, dir)
 		return isRetryable(err)
@@ -223,7 +224,7 @@ func (e *spaceExporter) listWithRetry(ctx context.Context, dir string) (list []a
 }
 
 // exportFile exports a file and its sidecar. Each gets its final name only when it is complete.
-func (e *spaceExporter) exportFile(ctx context.Context, f api.FileEntry, into *exportDir) error {
+func (e *spaceExporter) exportFile(ctx context.Context, f fileapi.FileEntry, into *exportDir) error {
 	defer e.root.Remove(e.tempFileName) // after a success the file was already renamed
 	if err := e.downloadToTempFile(ctx, f, false); err != nil {
 		return err
@@ -237,13 +238,13 @@ func (e *spaceExporter) exportFile(ctx context.Context, f api.FileEntry, into *e
 			err = e.root.Rename(e.tempFileName, at+photometa.SidecarSuffix)
 		}
 		if err != nil {
-			e.recordMissing(api.FileEntry{Path: f.Path + photometa.SidecarSuffix}, err)
+			e.recordMissing(fileapi.FileEntry{Path: f.Path + photometa.SidecarSuffix}, err)
 		}
 	}
 	return nil
 }
 
-func (e *spaceExporter) downloadToTempFile(ctx context.Context, f api.FileEntry, sidecar bool) (err error) {
+func (e *spaceExporter) downloadToTempFile(ctx context.Context, f fileapi.FileEntry, sidecar bool) (err error) {
 	e.retrier.Do(ctx, func() bool {
 		var out *os.File
 		if out, err = e.root.Create(e.tempFileName); err == nil {
@@ -258,7 +259,7 @@ func (e *spaceExporter) downloadToTempFile(ctx context.Context, f api.FileEntry,
 // createWithUsableName creates the local file or folder for f in the directory into by calling
 // create, and returns the path that it used. It first tries f's own name. If the disk rejects that
 // name or treats it as an existing one, it tries a sanitised name, and then a short ASCII name.
-func (e *spaceExporter) createWithUsableName(f api.FileEntry, into *exportDir, create func(at string) error) (at string, err error) {
+func (e *spaceExporter) createWithUsableName(f fileapi.FileEntry, into *exportDir, create func(at string) error) (at string, err error) {
 	own, suffix := cmp.Or(f.SaveAs, f.Name), map[bool]string{true: photometa.SidecarSuffix}[f.HasSidecar]
 	for try, name := range []string{own, own, zipstream.ASCIIName(own)} {
 		if try > 0 {
@@ -292,7 +293,7 @@ func isNotFound(err error) bool {
 
 // recordMissing records an entry that could not be exported, with the error message of the box or
 // of the local disk.
-func (e *spaceExporter) recordMissing(f api.FileEntry, err error) {
+func (e *spaceExporter) recordMissing(f fileapi.FileEntry, err error) {
 	name, reason := collation.DisplayName(f.Path), err.Error()
 	if f.IsDir {
 		name = strings.TrimSuffix(name, "/") + "/ and its contents"

@@ -17,10 +17,10 @@ import (
 
 	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/feature/calendars/organizer"
+	"redhen/appliance/feature/imports/importapi"
 	"redhen/appliance/feature/imports/importer"
 	"redhen/appliance/feature/imports/importer/importertest"
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/media/photometa"
 	"redhen/provision/testtier"
 	"redhen/provision/testtier/testkit"
@@ -84,7 +84,7 @@ func TestExport_AllAndByTitleCanBeImported(t *testing.T) {
 		}
 	}
 	var hidden, inAlbum int
-	testkit.Must(t, api.ImportClient{Client: client, Space: "wren"}.WalkExisting(ctx, func(f importer.ExistingFile) {
+	testkit.Must(t, importapi.ImportClient{Client: client, Space: "wren"}.WalkExisting(ctx, func(f importer.ExistingFile) {
 		if f.Visibility == photometa.Hidden {
 			hidden++
 		} else if f.HasCaption && slices.Equal(f.AlbumTitles, []string{"Été 2024"}) {

@@ -13,7 +13,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"redhen/appliance"
+	"redhen/appliance/feature/buckets/bucketapi"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/provision/testtier"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
@@ -28,14 +30,14 @@ func runBoxWithBucket(t *testing.T, dir string) (*appliance.Appliance, *api.Clie
 	done := make(chan error, 1)
 	go func() { done <- box.Run(t.Context()) }()
 	t.Cleanup(func() { <-done })
-	client, keeper := api.NewClient(dir), api.KeeperCredentials{Login: "anna", FullName: "Anna", Password: "a good enough password"}
-	if err := api.CreateCircle.Run(t.Context(), client, api.CreateCircleRequest{CircleName: "Hens", HouseName: "Mill Lane", BoxName: "hen", KeeperCredentials: keeper}); err != nil {
+	client, keeper := api.NewClient(dir), boxapi.KeeperCredentials{Login: "anna", FullName: "Anna", Password: "a good enough password"}
+	if err := boxapi.CreateCircle.Run(t.Context(), client, boxapi.CreateCircleRequest{CircleName: "Hens", HouseName: "Mill Lane", BoxName: "hen", KeeperCredentials: keeper}); err != nil {
 		t.Fatal(err)
 	}
 	for changed := box.RaftNode().CircleChanged(); box.RaftNode().CircleFormatLevel() < catalog.Objects.MinLevel(); changed = box.RaftNode().CircleChanged() {
 		<-changed
 	}
-	if _, err := api.CreateBucket.Call(t.Context(), client, api.CreateBucketRequest{As: "anna", Name: "backups"}); err != nil {
+	if _, err := bucketapi.CreateBucket.Call(t.Context(), client, bucketapi.CreateBucketRequest{As: "anna", Name: "backups"}); err != nil {
 		t.Fatal(err)
 	}
 	b, err := box.Buckets().ByName(t.Context(), "backups")

@@ -8,9 +8,10 @@ import (
 	"slices"
 	"strings"
 
+	"redhen/appliance/feature/files/fileapi"
 	"redhen/appliance/feature/sitehost/site"
 	"redhen/appliance/feature/websites/draft"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/websites/siteapi"
 )
 
 // siteRedirectHTML is a page that redirects to the front page of the exported site.
@@ -34,12 +35,12 @@ func (e *spaceExporter) addStaticSite(ctx context.Context) bool {
 	if len(names) == 0 {
 		return false
 	}
-	sites, err := api.ListSites.Get(ctx, e.client) // fails on a box whose release does not support websites
-	if err != nil || !slices.ContainsFunc(sites, func(s api.Site) bool { return s.Name == e.spaceName }) {
+	sites, err := siteapi.ListSites.Get(ctx, e.client) // fails on a box whose release does not support websites
+	if err != nil || !slices.ContainsFunc(sites, func(s siteapi.Site) bool { return s.Name == e.spaceName }) {
 		return false
 	}
 	if err := e.writeStaticPages(ctx, names); err != nil {
-		e.recordMissing(api.FileEntry{Path: "/" + draft.ExportPagesDir, IsDir: true}, err)
+		e.recordMissing(fileapi.FileEntry{Path: "/" + draft.ExportPagesDir, IsDir: true}, err)
 		return false
 	}
 	return true
@@ -54,9 +55,9 @@ func (e *spaceExporter) writeStaticPages(ctx context.Context, names []string) er
 		return err
 	}
 	defer to.Close()
-	missing := e.client.StaticExportSource(e.spaceName).Export(ctx, to, names)
+	missing := siteapi.StaticExportSource(e.client, e.spaceName).Export(ctx, to, names)
 	for _, name := range slices.Sorted(maps.Keys(missing)) {
-		e.recordMissing(api.FileEntry{Path: path.Join("/", draft.ExportPagesDir, name)}, missing[name])
+		e.recordMissing(fileapi.FileEntry{Path: path.Join("/", draft.ExportPagesDir, name)}, missing[name])
 	}
 	if _, statErr := e.root.Lstat(draft.ExportStartPage); statErr == nil {
 		return fs.ErrExist

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"redhen/appliance/feature/files/fileapi"
 	"redhen/appliance/frontend/api"
 )
 
@@ -25,9 +26,9 @@ func TestExport_ContinuesAfterErrorsAndLeavesNoTempFile(t *testing.T) {
 	box := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.FormValue("path") {
 		case "/":
-			var list []api.FileEntry
+			var list []fileapi.FileEntry
 			for _, name := range []string{"half", "folder", "12:30?", "aux.c", "Whole", "whole", long} {
-				list = append(list, api.FileEntry{Path: "/" + name, Name: name, IsDir: name == "folder"})
+				list = append(list, fileapi.FileEntry{Path: "/" + name, Name: name, IsDir: name == "folder"})
 			}
 			json.NewEncoder(w).Encode(list)
 		case "/folder":

@@ -13,14 +13,16 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
+	"redhen/appliance/feature/gifts"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/i18n"
 	"redhen/images/disk/flash"
 )
 
 // giftFlags holds the flags of "redhen gift".
 type giftFlags struct {
-	request                    api.GiftRequest
+	request                    gifts.GiftRequest
 	wifiSSID, wifiCountry      string
 	wifiOpen, wifiHidden       bool
 	assumeYes                  bool
@@ -42,7 +44,7 @@ func (a *app) giftCommand() *cobra.Command {
 			"reader.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if f.ticketToExtend != "" {
-				if err := api.ExtendGift.Run(cmd.Context(), a.apiClient(), api.TicketRequest{Ticket: f.ticketToExtend}); err != nil {
+				if err := gifts.ExtendGift.Run(cmd.Context(), a.apiClient(), boxapi.TicketRequest{Ticket: f.ticketToExtend}); err != nil {
 					return err
 				}
 				return a.printResult(struct{}{}, func(w io.Writer) { fmt.Fprintln(w, "The gift can join for another 30 days.") })
@@ -87,7 +89,7 @@ func (a *app) giftCommand() *cobra.Command {
 }
 
 func (a *app) printGiftCheck(cmd *cobra.Command, keeperShare int) error {
-	return printResponse(cmd.Context(), a, api.CheckGift, api.CheckGiftRequest{KeeperShare: strconv.Itoa(keeperShare)}, func(w io.Writer, check api.GiftCheck) { fmt.Fprintln(w, check.Disk.Message) })
+	return printResponse(cmd.Context(), a, gifts.CheckGift, gifts.CheckGiftRequest{KeeperShare: strconv.Itoa(keeperShare)}, func(w io.Writer, check gifts.GiftCheck) { fmt.Fprintln(w, check.Disk.Message) })
 }
 
 func (a *app) createGift(cmd *cobra.Command, f giftFlags, keeperShare int) error {
@@ -100,7 +102,7 @@ func (a *app) createGift(cmd *cobra.Command, f giftFlags, keeperShare int) error
 	if lang := f.request.Language; lang != "" && i18n.ForLanguage(lang) == nil {
 		return &usageError{errors.New("--language must be en or de")}
 	}
-	if check, err := api.CheckGift.Call(cmd.Context(), a.apiClient(), api.CheckGiftRequest{KeeperShare: strconv.Itoa(keeperShare)}); err == nil { // a box of an older release knows neither the check nor the name
+	if check, err := gifts.CheckGift.Call(cmd.Context(), a.apiClient(), gifts.CheckGiftRequest{KeeperShare: strconv.Itoa(keeperShare)}); err == nil { // a box of an older release knows neither the check nor the name
 		f.request.RecipientName = f.request.RecipientLogin
 		if f.request.TargetDevice != "" {
 			fmt.Fprintln(a.stderr, check.Disk.Message) // before the card is erased
@@ -113,14 +115,14 @@ func (a *app) createGift(cmd *cobra.Command, f giftFlags, keeperShare int) error
 		f.request.RecipientLogin = account.SuggestLoginName(f.request.RecipientLogin)
 	}
 	if f.wifiSSID != "" {
-		w := api.WifiNetwork{SSID: f.wifiSSID, Country: f.wifiCountry, Hidden: f.wifiHidden}
+		w := gifts.WifiNetwork{SSID: f.wifiSSID, Country: f.wifiCountry, Hidden: f.wifiHidden}
 		if !f.wifiOpen {
 			var err error
 			if w.Password, err = a.readPassword("Password for Wi-Fi network " + f.wifiSSID); err != nil {
 				return err
 			}
 		}
-		f.request.WifiNetworks = []api.WifiNetwork{w}
+		f.request.WifiNetworks = []gifts.WifiNetwork{w}
 	}
 	for _, name := range []string{f.settingsPath, f.giftCardPath} { // check the output files first, so that a failure does not leave an unused invitation open
 		if _, err := os.Lstat(name); name != "" && !errors.Is(err, fs.ErrNotExist) {
@@ -134,7 +136,7 @@ func (a *app) createGift(cmd *cobra.Command, f giftFlags, keeperShare int) error
 	if err := a.confirmErase(flash.Target{Path: f.request.TargetDevice, IsDevice: f.request.TargetDevice != "", Description: "in this box's reader", HasBoxData: target.HasBoxData}, f.assumeYes); err != nil {
 		return err
 	}
-	g, err := api.CreateGift.Call(cmd.Context(), a.apiClient(), f.request)
+	g, err := gifts.CreateGift.Call(cmd.Context(), a.apiClient(), f.request)
 	if err != nil {
 		return err
 	}
@@ -154,7 +156,7 @@ func (a *app) listSDCardsCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "cards", Short: "List the SD cards that redhen gift could write", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printResponse(cmd.Context(), a, api.ListSDCards, api.None{}, func(w io.Writer, list []api.SDCardTarget) {
+			return printResponse(cmd.Context(), a, gifts.ListSDCards, api.None{}, func(w io.Writer, list []gifts.SDCardTarget) {
 				for _, c := range list {
 					fmt.Fprintf(w, "%s: %s\n", c.Device, c.Description)
 				}
@@ -180,7 +182,7 @@ func writeNewPrivateFile(name, content string) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-func (a *app) printGift(w io.Writer, f giftFlags, g api.GiftResponse) {
+func (a *app) printGift(w io.Writer, f giftFlags, g gifts.GiftResponse) {
 	if g.WrittenCardDescription != "" {
 		fmt.Fprintf(w, "The SD card for %s was written and verified: %s. Insert it into the box.\n", f.request.BoxName, g.WrittenCardDescription)
 	} else {

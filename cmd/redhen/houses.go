@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/status"
 )
 
@@ -14,7 +14,7 @@ func (a *app) housesCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "houses", Short: "List the houses and how this box connects to them", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			r, err := api.GetStatus.Get(cmd.Context(), a.apiClient())
+			r, err := boxapi.GetStatus.Get(cmd.Context(), a.apiClient())
 			if err != nil {
 				return err
 			}

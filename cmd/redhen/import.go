@@ -14,10 +14,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"redhen/appliance/feature/files/fileapi"
+	"redhen/appliance/feature/imports/importapi"
 	"redhen/appliance/feature/imports/importer"
 	"redhen/appliance/feature/imports/importer/sourcefs"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/i18n"
 )
 
@@ -56,12 +59,12 @@ type photoImporter struct {
 	translator  *i18n.Translator
 	targetSpace string
 	assumeYes   bool
-	photoStore  api.ImportClient
+	photoStore  importapi.ImportClient
 }
 
 // selectSpace determines the user whose space receives the photos.
 func (i *photoImporter) selectSpace(ctx context.Context) error {
-	all, err := api.ListSpaces.Get(ctx, i.apiClient())
+	all, err := fileapi.ListSpaces.Get(ctx, i.apiClient())
 	if err != nil {
 		return err
 	}
@@ -80,7 +83,7 @@ func (i *photoImporter) selectSpace(ctx context.Context) error {
 	if !slices.Contains(names, i.targetSpace) {
 		return &usageError{fmt.Errorf("specify the photos' owner with --for; the accounts are: %s", i.translator.JoinList(names))}
 	}
-	i.photoStore = api.ImportClient{Client: i.apiClient(), Space: i.targetSpace}
+	i.photoStore = importapi.ImportClient{Client: i.apiClient(), Space: i.targetSpace}
 	return nil
 }
 
@@ -124,7 +127,7 @@ func (i *photoImporter) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	destination, err := api.GetImportTarget.Call(ctx, i.apiClient(), api.SpaceRequest{Space: i.photoStore.Space})
+	destination, err := importapi.GetImportTarget.Call(ctx, i.apiClient(), fileapi.SpaceRequest{Space: i.photoStore.Space})
 	if err != nil {
 		return err
 	}
@@ -202,7 +205,7 @@ func (i *photoImporter) explainError(err error, t importer.Stats) error {
 	const again = " Then run the same command again to resume."
 	switch {
 	case errors.Is(err, space.ErrFull):
-		return &api.Error{Code: api.CodeDiskFull, Message: fmt.Sprintf("%s There is not enough space for the rest. Free up %s on the box.%s", t.ProgressMessage(i.translator), i.translator.FormatBytes(t.ShortfallBytes), again)}
+		return &api.Error{Code: importapi.CodeDiskFull, Message: fmt.Sprintf("%s There is not enough space for the rest. Free up %s on the box.%s", t.ProgressMessage(i.translator), i.translator.FormatBytes(t.ShortfallBytes), again)}
 	case errors.Is(err, importer.ErrSourceGone):
 		return &api.Error{Code: "import", Message: "The source is no longer available. Files already imported are kept. Reconnect the disk." + again}
 	case errors.Is(err, importer.ErrTooManyPhotos):
@@ -214,7 +217,7 @@ func (i *photoImporter) explainError(err error, t importer.Stats) error {
 // printSummary prints the result of the import. The files that could not be read come last, as an
 // error.
 func (i *photoImporter) printSummary(ctx context.Context, plan *importer.Plan, report string) error {
-	r, err := api.GetStatus.Get(ctx, i.apiClient())
+	r, err := boxapi.GetStatus.Get(ctx, i.apiClient())
 	lines := append(plan.ResultMessages(i.translator), "Report: "+report[1:]+".")
 	if plan.ImportedCount > 0 {
 		lines = append(lines, fmt.Sprintf("To undo: %s import --for %s --undo %s", i.program(), i.targetSpace, plan.ImportID))
@@ -253,15 +256,15 @@ func (i *photoImporter) describeUnreadable(plan *importer.Plan) string {
 }
 
 func (i *photoImporter) undo(ctx context.Context, id importer.ID) error {
-	known, err := api.ListImports.Call(ctx, i.apiClient(), api.SpaceRequest{Space: i.photoStore.Space})
+	known, err := importapi.ListImports.Call(ctx, i.apiClient(), fileapi.SpaceRequest{Space: i.photoStore.Space})
 	if err != nil {
 		return err
 	}
-	result, err := api.UndoImport.Call(ctx, i.apiClient(), api.UndoImportRequest{Space: i.photoStore.Space, ID: id})
+	result, err := importapi.UndoImport.Call(ctx, i.apiClient(), importapi.UndoImportRequest{Space: i.photoStore.Space, ID: id})
 	if err != nil {
 		return err
 	}
-	if result == (importer.UndoResult{}) && !slices.ContainsFunc(known, func(k api.PastImport) bool { return k.ID == id }) {
+	if result == (importer.UndoResult{}) && !slices.ContainsFunc(known, func(k importapi.PastImport) bool { return k.ID == id }) {
 		text := fmt.Sprintf("%s has no files from an import with that name. Nothing was changed.", i.targetSpace)
 		for _, k := range known {
 			text += fmt.Sprintf("\n  %s  %s", k.ID, k.ReportPath[1:])

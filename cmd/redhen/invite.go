@@ -10,7 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/merges"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/i18n"
 	"redhen/provision/pair/qr"
 )
@@ -24,13 +25,13 @@ func (a *app) inviteCommand() *cobra.Command {
 			ctx, box := cmd.Context(), a.apiClient()
 			switch {
 			case approve != "":
-				err := api.ApproveBox.Run(ctx, box, api.PendingBoxRequest{Box: approve})
+				err := boxapi.ApproveBox.Run(ctx, box, boxapi.PendingBoxRequest{Box: approve})
 				return a.printSuccessIfOK(err, "%s has joined the circle.", approve)
 			case reject != "":
-				err := api.RejectBox.Run(ctx, box, api.PendingBoxRequest{Box: reject})
+				err := boxapi.RejectBox.Run(ctx, box, boxapi.PendingBoxRequest{Box: reject})
 				return a.printSuccessIfOK(err, "Rejected %s. Unless it is a gift, its ticket no longer works. Create a new one with redhen invite box.", reject)
 			case revoke != "":
-				err := api.RevokeTicket.Run(ctx, box, api.TicketRequest{Ticket: revoke})
+				err := boxapi.RevokeTicket.Run(ctx, box, boxapi.TicketRequest{Ticket: revoke})
 				return a.printSuccessIfOK(err, "Invitation revoked.")
 			case pending:
 				return a.printPendingInvites(ctx)
@@ -48,13 +49,13 @@ func (a *app) inviteCommand() *cobra.Command {
 }
 
 func (a *app) inviteBoxCommand() *cobra.Command {
-	var request api.InviteBoxRequest
+	var request boxapi.InviteBoxRequest
 	var validFor time.Duration
 	cmd := &cobra.Command{
 		Use: "box", Short: "Create a ticket, which is an invitation for one box", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			request.LifetimeSeconds = int64(math.Ceil(validFor.Seconds())) // rounds up, because zero means ten minutes
-			return printResponse(cmd.Context(), a, api.InviteBox, request, func(w io.Writer, t api.Ticket) { a.printTicket(w, t, request.AutoApprove) })
+			return printResponse(cmd.Context(), a, boxapi.InviteBox, request, func(w io.Writer, t boxapi.Ticket) { a.printTicket(w, t, request.AutoApprove) })
 		},
 	}
 	cmd.Flags().BoolVar(&request.AutoApprove, "waived", false, "admit the box without approval, for scripts and gifts")
@@ -62,7 +63,7 @@ func (a *app) inviteBoxCommand() *cobra.Command {
 	return cmd
 }
 
-func (a *app) printTicket(w io.Writer, t api.Ticket, waived bool) {
+func (a *app) printTicket(w io.Writer, t boxapi.Ticket, waived bool) {
 	if code, err := qr.Encode(t.Link); err == nil {
 		fmt.Fprintln(w, code.TerminalText())
 	}
@@ -85,8 +86,8 @@ func (a *app) inviteAccountCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "account NAME", Short: "Invite a person who needs no box", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			request := api.InviteUserRequest{FullName: args[0]} // no login name is given here; the sign-up page suggests an unused one
-			return printResponse(cmd.Context(), a, api.InviteUser, request, func(w io.Writer, inv api.UserInvitation) {
+			request := boxapi.InviteUserRequest{FullName: args[0]} // no login name is given here; the sign-up page suggests an unused one
+			return printResponse(cmd.Context(), a, boxapi.InviteUser, request, func(w io.Writer, inv boxapi.UserInvitation) {
 				fmt.Fprintf(w, "%s can create an account at this link, or at the same path on any other box in the circle:\n\n    %s/welcome/%s\n\nValid for one person until %s.\n",
 					args[0], a.webBaseURL(cmd.Context()), inv.Code, inv.Expires.Format("15:04 on 2 January"))
 			})
@@ -95,11 +96,11 @@ func (a *app) inviteAccountCommand() *cobra.Command {
 }
 
 func (a *app) printPendingInvites(ctx context.Context) error {
-	inv, err := api.ListInvites.Get(ctx, a.apiClient())
+	inv, err := boxapi.ListInvites.Get(ctx, a.apiClient())
 	if err != nil {
 		return err
 	}
-	merge, _ := api.GetMergeStatus.Get(ctx, a.apiClient()) // the error is ignored: a box on an older release does not support circle merges
+	merge, _ := merges.GetMergeStatus.Get(ctx, a.apiClient()) // the error is ignored: a box on an older release does not support circle merges
 	return a.printResult(inv, func(w io.Writer) {
 		a.printMergeApplicants(w, merge.Applicants)
 		if len(inv.PendingBoxes)+len(merge.Applicants) == 0 {

@@ -11,15 +11,16 @@ import (
 
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 )
 
 func (a *app) joinCommand() *cobra.Command {
-	var j api.JoinRequest
+	var j boxapi.JoinRequest
 	cmd := &cobra.Command{
 		Use: "join TICKET", Short: "Join an existing circle with a new box", Args: cobra.MinimumNArgs(1),
 		Annotations: stdinHelpAnnotation("the password"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if err := cmp.Or(a.apiClient().Check(api.Declaration(api.JoinCircle)), requireFlags(cmd, "house", "box", "keeper")); err != nil {
+			if err := cmp.Or(a.apiClient().Check(api.Declaration(boxapi.JoinCircle)), requireFlags(cmd, "house", "box", "keeper")); err != nil {
 				return err
 			}
 			j.TicketText = strings.Join(args, " ")
@@ -27,7 +28,7 @@ func (a *app) joinCommand() *cobra.Command {
 				return err
 			}
 			progress := joinProgressPrinter{app: a}
-			if err := api.JoinCircle.Run(cmd.Context(), a.apiClient(), j, progress.printStep); err != nil {
+			if err := boxapi.JoinCircle.Run(cmd.Context(), a.apiClient(), j, progress.printStep); err != nil {
 				return addSameHouseHint(err)
 			}
 			return a.printSuccess("%s at %s has joined the circle. %s can log in at every house.", j.BoxName, j.HouseName, j.KeeperCredentials.Login)
@@ -53,10 +54,10 @@ func addSameHouseHint(err error) error {
 // joinProgressPrinter prints the progress of joining a circle. It prints each change once.
 type joinProgressPrinter struct {
 	app      *app
-	lastStep api.JoinProgress
+	lastStep boxapi.JoinProgress
 }
 
-func (p *joinProgressPrinter) printStep(s api.JoinProgress) {
+func (p *joinProgressPrinter) printStep(s boxapi.JoinProgress) {
 	if p.app.jsonOutput {
 		json.NewEncoder(p.app.stdout).Encode(s)
 		return
@@ -66,11 +67,11 @@ func (p *joinProgressPrinter) printStep(s api.JoinProgress) {
 	switch {
 	case s.Diagnosis.Code != "" && s.Diagnosis != last.Diagnosis:
 		printDiagnosis(p.app.stdout, s.Diagnosis)
-	case s.Stage == api.StageConnecting && s.LastConnectError != "" && last.LastConnectError == "":
+	case s.Stage == boxapi.StageConnecting && s.LastConnectError != "" && last.LastConnectError == "":
 		fmt.Fprintln(p.app.stdout, "The inviting box is not connected yet. Finding it can take a few minutes. Retrying; press Ctrl-C to cancel without changes.")
-	case s.Stage == api.StageConnecting && last.Stage == "":
+	case s.Stage == boxapi.StageConnecting && last.Stage == "":
 		fmt.Fprintln(p.app.stdout, "Looking for the inviting box …")
-	case s.Stage == api.StageWaiting && last.Stage != s.Stage:
+	case s.Stage == boxapi.StageWaiting && last.Stage != s.Stage:
 		fmt.Fprintf(p.app.stdout, "Found %s in circle %s. Houses: %s. Keepers: %s.\n", s.InvitingBoxName, s.CircleName,
 			strings.Join(s.CircleHouses, ", "), strings.Join(s.CircleKeepers, ", "))
 		if s.KeeperHasAccount {
@@ -81,7 +82,7 @@ func (p *joinProgressPrinter) printStep(s api.JoinProgress) {
 }
 
 // formatVerificationWords formats the verification words that two users compare during pairing.
-func formatVerificationWords(words []api.VerificationWord) string {
+func formatVerificationWords(words []boxapi.VerificationWord) string {
 	var parts []string
 	for _, w := range words {
 		parts = append(parts, w.Emoji+" "+w.Text)

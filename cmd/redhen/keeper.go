@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/account"
+	"redhen/appliance/feature/handovers"
 	"redhen/appliance/feature/handovers/handover"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
@@ -19,11 +20,11 @@ func (a *app) keeperCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "keeper", Short: "List keepers, hand over or inherit a box, or restore a keeper's signing key"}
 	cmd.AddCommand(a.keeperListCommand(), a.keeperCodeCommand())
 	for _, spec := range []signedCommandSpec{
-		{api.OfferBox, "transfer BOX LOGIN", []string{"hand"}, "Offer a box to another account, which must then accept", 2, func(s *api.HandoverRequest, args []string) { s.BoxNameOrID, s.NewKeeper = args[0], args[1] }},
-		{api.ClaimInheritance, "inherit BOX", nil, "Ask to inherit the boxes of a keeper who died; needs the other keepers' approval and 30 days", 1, func(s *api.HandoverRequest, args []string) { s.BoxNameOrID = args[0] }},
-		{api.RequestSigningKey, "rekey", []string{"regain"}, "Request a new signing key at your own box after a password reset", 0, func(*api.HandoverRequest, []string) {}},
-		{api.SignHandover, "sign ID", nil, "Approve a pending request; redhen keeper list shows its ID", 1, func(s *api.HandoverRequest, args []string) { s.TransferID = args[0] }},
-		{api.CancelHandover, "cancel ID", []string{"end"}, "Reject or withdraw a pending request", 1, func(s *api.HandoverRequest, args []string) { s.TransferID = args[0] }},
+		{handovers.OfferBox, "transfer BOX LOGIN", []string{"hand"}, "Offer a box to another account, which must then accept", 2, func(s *handovers.HandoverRequest, args []string) { s.BoxNameOrID, s.NewKeeper = args[0], args[1] }},
+		{handovers.ClaimInheritance, "inherit BOX", nil, "Ask to inherit the boxes of a keeper who died; needs the other keepers' approval and 30 days", 1, func(s *handovers.HandoverRequest, args []string) { s.BoxNameOrID = args[0] }},
+		{handovers.RequestSigningKey, "rekey", []string{"regain"}, "Request a new signing key at your own box after a password reset", 0, func(*handovers.HandoverRequest, []string) {}},
+		{handovers.SignHandover, "sign ID", nil, "Approve a pending request; redhen keeper list shows its ID", 1, func(s *handovers.HandoverRequest, args []string) { s.TransferID = args[0] }},
+		{handovers.CancelHandover, "cancel ID", []string{"end"}, "Reject or withdraw a pending request", 1, func(s *handovers.HandoverRequest, args []string) { s.TransferID = args[0] }},
 	} {
 		cmd.AddCommand(a.signedKeeperCommand(spec))
 	}
@@ -33,16 +34,16 @@ func (a *app) keeperCommand() *cobra.Command {
 // signedCommandSpec describes a subcommand of "redhen keeper" that a user signs with their
 // password.
 type signedCommandSpec struct {
-	op        api.Op[api.HandoverRequest, api.SignatureResult]
+	op        api.Op[handovers.HandoverRequest, handovers.SignatureResult]
 	usageLine string
 	aliases   []string
 	shortHelp string
 	numArgs   int
-	applyArgs func(*api.HandoverRequest, []string)
+	applyArgs func(*handovers.HandoverRequest, []string)
 }
 
 func (a *app) signedKeeperCommand(spec signedCommandSpec) *cobra.Command {
-	var s api.HandoverRequest
+	var s handovers.HandoverRequest
 	cmd := &cobra.Command{
 		Use: spec.usageLine, Aliases: spec.aliases, Short: spec.shortHelp, Args: cobra.ExactArgs(spec.numArgs), Annotations: stdinHelpAnnotation("the signer's password"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -74,7 +75,7 @@ func (a *app) keeperListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List the keepers, whether they can sign, and pending requests", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printResponse(cmd.Context(), a, api.ListKeepers, api.None{}, printKeepers)
+			return printResponse(cmd.Context(), a, handovers.ListKeepers, api.None{}, printKeepers)
 		},
 	}
 }
@@ -102,7 +103,7 @@ func (a *app) keeperCodeCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "code", Short: "Show the code that the web pages ask a keeper for after a password reset", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := api.GetPresenceCode.Get(cmd.Context(), a.apiClient())
+			c, err := handovers.GetPresenceCode.Get(cmd.Context(), a.apiClient())
 			if refusal, ok := errors.AsType[*api.Error](err); ok && a.remote != nil {
 				refusal.Message += fmt.Sprintf(" A screen connected to the box shows the code. For other ways, see %s/keepers/word", &a.remote.Origin)
 			}

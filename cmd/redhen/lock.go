@@ -15,7 +15,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/account"
+	"redhen/appliance/feature/encryption"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/i18n"
 	"redhen/appliance/system/disklock"
@@ -27,24 +29,24 @@ import (
 func (a *app) lockCommand() *cobra.Command {
 	tr := i18n.English()
 	keepCode := tr.Translate("lock.code.keep")
-	on := a.lockActionCommand(api.EnableLock, "on", "Turn on disk encryption for all boxes, and print the recovery code", keepCode+"\n\nEncryption is on. To see when each box is protected, run: redhen lock status")
+	on := a.lockActionCommand(encryption.EnableLock, "on", "Turn on disk encryption for all boxes, and print the recovery code", keepCode+"\n\nEncryption is on. To see when each box is protected, run: redhen lock status")
 	on.Long = on.Short + ".\n\n" + strings.Join(disklock.Warnings(tr), "\n\n")
 	cmd := &cobra.Command{Use: "lock", Short: "Manage disk encryption, which protects the files on a stolen box"}
 	cmd.AddCommand(a.lockStatusCommand(), on, a.lockWipeCommand(),
-		a.lockActionCommand(api.DisableLock, "off", "Turn off disk encryption; each box then stores its key on its own disk", tr.Translate("lock.off")),
-		a.lockActionCommand(api.GetRecoveryCode, "code", "Print the recovery code again", keepCode),
-		a.lockActionCommand(api.ReplaceRecoveryCode, "new-code", "Replace the recovery code, and print the new one", "Replace all copies of the old code. "+keepCode),
-		a.lockActionCommand(api.SetLockMode, "mode friends|always|never", "Lock this box while friends can unlock it (the default), always or never", tr.Translate("lock.saved")),
-		a.lockActionCommand(api.ApproveUnlock, "approve BOX", "Let a locked box start once, for example behind a new router", tr.Translate("lock.approve.done")),
-		a.lockActionCommand(api.GetDiskKey, "key BOX", "Print the disk key of a box in another house", "Enter this key on the locked box's page, or with redhen unlock."),
+		a.lockActionCommand(encryption.DisableLock, "off", "Turn off disk encryption; each box then stores its key on its own disk", tr.Translate("lock.off")),
+		a.lockActionCommand(encryption.GetRecoveryCode, "code", "Print the recovery code again", keepCode),
+		a.lockActionCommand(encryption.ReplaceRecoveryCode, "new-code", "Replace the recovery code, and print the new one", "Replace all copies of the old code. "+keepCode),
+		a.lockActionCommand(encryption.SetLockMode, "mode friends|always|never", "Lock this box while friends can unlock it (the default), always or never", tr.Translate("lock.saved")),
+		a.lockActionCommand(encryption.ApproveUnlock, "approve BOX", "Let a locked box start once, for example behind a new router", tr.Translate("lock.approve.done")),
+		a.lockActionCommand(encryption.GetDiskKey, "key BOX", "Print the disk key of a box in another house", "Enter this key on the locked box's page, or with redhen unlock."),
 	)
 	return cmd
 }
 
 // lockActionCommand returns a subcommand of "redhen lock" that needs a keeper's password. On
 // success the command prints any secret and then doneText.
-func (a *app) lockActionCommand(op api.Op[api.LockRequest, api.LockResult], use, short, doneText string) *cobra.Command {
-	var r api.LockRequest
+func (a *app) lockActionCommand(op api.Op[encryption.LockRequest, encryption.LockResult], use, short, doneText string) *cobra.Command {
+	var r encryption.LockRequest
 	cmd := &cobra.Command{Use: use, Short: short, Args: cobra.ExactArgs(strings.Count(use, " ")), Annotations: stdinHelpAnnotation("the keeper's password")}
 	cmd.Flags().StringVar(&r.KeeperLogin, "keeper", "", "login name of a keeper")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -65,7 +67,7 @@ func (a *app) lockActionCommand(op api.Op[api.LockRequest, api.LockResult], use,
 
 // completeLockRequest fills in r from the arguments and from standard input. For "redhen lock on",
 // it prints the warnings to standard error before it asks for the password.
-func (a *app) completeLockRequest(cmd *cobra.Command, args []string, r *api.LockRequest) (err error) {
+func (a *app) completeLockRequest(cmd *cobra.Command, args []string, r *encryption.LockRequest) (err error) {
 	if err := requireFlags(cmd, "keeper"); err != nil {
 		return err
 	}
@@ -88,7 +90,7 @@ func (a *app) lockStatusCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "status", Short: "Show which boxes are protected, and which wait for approval", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printResponse(cmd.Context(), a, api.GetLockStatus, api.None{}, func(w io.Writer, s api.LockStatus) {
+			return printResponse(cmd.Context(), a, encryption.GetLockStatus, api.None{}, func(w io.Writer, s encryption.LockStatus) {
 				for _, b := range s.Boxes {
 					fmt.Fprintf(w, "%s\n  %s\n", b.Name, b.Message)
 					if b.Percent > 0 {
@@ -159,14 +161,14 @@ func (a *app) unlockCommand() *cobra.Command {
 		Use: "unlock", Short: "Unlock this encrypted box without waiting for a friend's box", Args: cobra.NoArgs,
 		Annotations: stdinHelpAnnotation("a keeper's password, the recovery code or the disk key"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := a.apiClient().Check(api.Declaration(api.Unlock)); err != nil {
+			if err := a.apiClient().Check(api.Declaration(boxapi.Unlock)); err != nil {
 				return err
 			}
 			secret, err := a.readPassword("Password or recovery code")
 			if err != nil {
 				return err
 			}
-			if err := api.Unlock.Run(cmd.Context(), a.apiClient(), api.UnlockRequest{Secret: secret}); err != nil {
+			if err := boxapi.Unlock.Run(cmd.Context(), a.apiClient(), boxapi.UnlockRequest{Secret: secret}); err != nil {
 				return err
 			}
 			a.waitUntilStarted(cmd.Context())
@@ -181,7 +183,7 @@ func (a *app) waitUntilStarted(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for client := a.apiClient(); sleep.For(ctx, 100*time.Millisecond) == nil; {
-		if box, err := api.GetBox.Get(ctx, client); err == nil && box.DegradedReason.Code != degraded.CodeLocked {
+		if box, err := boxapi.GetBox.Get(ctx, client); err == nil && box.DegradedReason.Code != degraded.CodeLocked {
 			return
 		}
 	}

@@ -10,13 +10,13 @@ import (
 	"golang.org/x/term"
 
 	"redhen/appliance/account"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/losthouse"
 )
 
 // declareLostCommand returns "redhen report-lost", which declares a box permanently lost and removes it
 // from the circle.
 func (a *app) declareLostCommand() *cobra.Command {
-	var g api.DeclareLostRequest
+	var g losthouse.DeclareLostRequest
 	cmd := &cobra.Command{
 		Use: "report-lost BOX", Aliases: []string{"gone"}, Short: "Declare a box permanently lost or stolen", Args: cobra.ExactArgs(1),
 		Annotations: stdinHelpAnnotation("a keeper's password"),
@@ -37,14 +37,14 @@ func (a *app) declareLostCommand() *cobra.Command {
 	return cmd
 }
 
-func addDeclareLostFlags(cmd *cobra.Command, g *api.DeclareLostRequest) {
+func addDeclareLostFlags(cmd *cobra.Command, g *losthouse.DeclareLostRequest) {
 	cmd.Flags().StringVar(&g.KeeperLogin, "keeper", "", "login name of the keeper who signs")
 	cmd.Flags().StringVar(&g.TypedHouseName, "confirm", "", "name of that box's house, as confirmation (default: ask)")
 	cmd.Flags().BoolVar(&g.IsStolen, "stolen", false, "the box was stolen or is in the wrong hands; never admit it again")
 }
 
 func (a *app) replaceCommand() *cobra.Command {
-	var g api.DeclareLostRequest
+	var g losthouse.DeclareLostRequest
 	cmd := &cobra.Command{
 		Use: "replace OLD NEW", Short: "Declare a box lost and name the box that replaces it", Args: cobra.ExactArgs(2),
 		Annotations: stdinHelpAnnotation("a keeper's password"),
@@ -60,7 +60,7 @@ func (a *app) replaceCommand() *cobra.Command {
 	return cmd
 }
 
-func (a *app) declareLost(ctx context.Context, g api.DeclareLostRequest) (err error) {
+func (a *app) declareLost(ctx context.Context, g losthouse.DeclareLostRequest) (err error) {
 	g.KeeperLogin = account.NormalizeLoginName(g.KeeperLogin)
 	if g.TypedHouseName, err = a.promptLostBoxConfirmation(ctx, g); err != nil {
 		return err
@@ -68,7 +68,7 @@ func (a *app) declareLost(ctx context.Context, g api.DeclareLostRequest) (err er
 	if g.Password, err = a.readPasswordOf(g.KeeperLogin); err != nil {
 		return err
 	}
-	result, err := api.DeclareLost.Call(ctx, a.apiClient(), g)
+	result, err := losthouse.DeclareLost.Call(ctx, a.apiClient(), g)
 	if err != nil {
 		return err
 	}
@@ -89,8 +89,8 @@ func (a *app) declareLost(ctx context.Context, g api.DeclareLostRequest) (err er
 
 // promptLostBoxConfirmation shows what is known about the box and what may be lost with it. It returns the
 // house name that the user typed as confirmation.
-func (a *app) promptLostBoxConfirmation(ctx context.Context, g api.DeclareLostRequest) (string, error) {
-	preview, err := api.PreviewLostBox.Call(ctx, a.apiClient(), api.LostBoxRequest{Box: g.BoxNameOrID, IsStolen: g.IsStolen})
+func (a *app) promptLostBoxConfirmation(ctx context.Context, g losthouse.DeclareLostRequest) (string, error) {
+	preview, err := losthouse.PreviewLostBox.Call(ctx, a.apiClient(), losthouse.LostBoxRequest{Box: g.BoxNameOrID, IsStolen: g.IsStolen})
 	if err != nil {
 		return "", err
 	}

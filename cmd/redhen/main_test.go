@@ -17,6 +17,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/provision/testtier"
 )
 
@@ -76,7 +77,7 @@ func scriptRetryUntilMatch(ts *testscript.TestScript, _ bool, args []string) {
 // the state directory.
 func scriptWaitForBox(ts *testscript.TestScript, _ bool, args []string) {
 	retryUntilSuccess(ts, "box on "+args[0], func(ctx context.Context) error {
-		_, err := api.GetBox.Get(ctx, api.NewClient(ts.MkAbs(args[0])))
+		_, err := boxapi.GetBox.Get(ctx, api.NewClient(ts.MkAbs(args[0])))
 		return err
 	})
 }
@@ -85,7 +86,7 @@ func scriptWaitForBox(ts *testscript.TestScript, _ bool, args []string) {
 // reports that it is in a circle.
 func scriptWaitForCircle(ts *testscript.TestScript, _ bool, args []string) {
 	retryUntilSuccess(ts, args[0]+" in a circle", func(ctx context.Context) error {
-		b, err := api.GetBox.Get(ctx, api.NewClient(ts.MkAbs(args[0])))
+		b, err := boxapi.GetBox.Get(ctx, api.NewClient(ts.MkAbs(args[0])))
 		if err == nil && !b.IsClaimed {
 			err = errors.New("not yet")
 		}
@@ -97,7 +98,7 @@ func scriptWaitForCircle(ts *testscript.TestScript, _ bool, args []string) {
 // box with that name is waiting for approval.
 func scriptWaitForJoinRequest(ts *testscript.TestScript, _ bool, args []string) {
 	retryUntilSuccess(ts, args[1]+" at the door", func(ctx context.Context) error {
-		inv, err := api.ListInvites.Get(ctx, api.NewClient(ts.MkAbs(args[0])))
+		inv, err := boxapi.ListInvites.Get(ctx, api.NewClient(ts.MkAbs(args[0])))
 		for _, w := range inv.PendingBoxes {
 			if w.BoxName == args[1] {
 				return nil
@@ -125,7 +126,7 @@ func retryUntilSuccess(ts *testscript.TestScript, what string, try func(context.
 // scriptUpload implements the script command "upload DIR LOGIN PASSWORD PATH TEXT". It uploads TEXT
 // as a one-line file through the box's WebDAV frontend. Without TEXT it creates a folder.
 func scriptUpload(ts *testscript.TestScript, _ bool, args []string) {
-	box, err := api.GetBox.Get(context.Background(), api.NewClient(ts.MkAbs(args[0])))
+	box, err := boxapi.GetBox.Get(context.Background(), api.NewClient(ts.MkAbs(args[0])))
 	ts.Check(err)
 	method, body := "MKCOL", ""
 	if len(args) > 4 {
@@ -146,7 +147,7 @@ func scriptUpload(ts *testscript.TestScript, _ bool, args []string) {
 // invitation for a new box) and stores its text and ID in the variables NAME and NAME_ID. With the
 // optional third argument "waived", the box that uses the ticket is admitted without approval.
 func scriptCreateTicket(ts *testscript.TestScript, _ bool, args []string) {
-	t, err := api.InviteBox.Call(context.Background(), api.NewClient(ts.MkAbs(args[0])), api.InviteBoxRequest{AutoApprove: len(args) > 2})
+	t, err := boxapi.InviteBox.Call(context.Background(), api.NewClient(ts.MkAbs(args[0])), boxapi.InviteBoxRequest{AutoApprove: len(args) > 2})
 	ts.Check(err)
 	ts.Setenv(args[1], t.Text)
 	ts.Setenv(args[1]+"_ID", t.ID)

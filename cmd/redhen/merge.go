@@ -11,13 +11,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/account"
+	"redhen/appliance/feature/merges"
 	"redhen/appliance/feature/merges/circlemerge"
 	"redhen/appliance/frontend/api"
 )
 
 // mergeCommand returns "redhen merge" (alias "marry"), which merges two circles into one.
 func (a *app) mergeCommand() *cobra.Command {
-	var m api.MergeRequest
+	var m merges.MergeRequest
 	var agree, cancelMerge bool
 	var approve, reject string
 	cmd := &cobra.Command{
@@ -45,11 +46,11 @@ func (a *app) mergeCommand() *cobra.Command {
 				}
 				return a.agreeToMerge(ctx, m)
 			case cancelMerge:
-				return a.printSuccessIfOK(api.CancelMerge.Run(ctx, a.apiClient(), api.None{}), "Merge cancelled. This circle is unchanged.")
+				return a.printSuccessIfOK(merges.CancelMerge.Run(ctx, a.apiClient(), api.None{}), "Merge cancelled. This circle is unchanged.")
 			case approve != "":
-				return a.printSuccessIfOK(api.ApproveMergeApplicant.Run(ctx, a.apiClient(), api.MergeApplicantRequest{Circle: approve}), "Approved. The merge starts when all keepers of that circle have agreed.")
+				return a.printSuccessIfOK(merges.ApproveMergeApplicant.Run(ctx, a.apiClient(), merges.MergeApplicantRequest{Circle: approve}), "Approved. The merge starts when all keepers of that circle have agreed.")
 			case reject != "":
-				return a.printSuccessIfOK(api.RejectMergeApplicant.Run(ctx, a.apiClient(), api.MergeApplicantRequest{Circle: reject}), "Rejected that circle. Its ticket no longer works.")
+				return a.printSuccessIfOK(merges.RejectMergeApplicant.Run(ctx, a.apiClient(), merges.MergeApplicantRequest{Circle: reject}), "Rejected that circle. Its ticket no longer works.")
 			}
 			return a.printMergeStatus(ctx)
 		},
@@ -65,8 +66,8 @@ func (a *app) mergeCommand() *cobra.Command {
 
 // proposeMerge prints a preview of the merge. If a keeper is named, it also asks the other circle
 // for the merge.
-func (a *app) proposeMerge(ctx context.Context, m api.MergeRequest) error {
-	preview, err := api.PreviewMerge.Call(ctx, a.apiClient(), api.MergeRequest{TicketText: m.TicketText})
+func (a *app) proposeMerge(ctx context.Context, m merges.MergeRequest) error {
+	preview, err := merges.PreviewMerge.Call(ctx, a.apiClient(), merges.MergeRequest{TicketText: m.TicketText})
 	if err != nil {
 		return err
 	}
@@ -79,8 +80,8 @@ func (a *app) proposeMerge(ctx context.Context, m api.MergeRequest) error {
 	return a.signMerge(ctx, preview, m, "Merge requested. Compare the words that redhen merge shows in both circles, then ask your friend to approve.")
 }
 
-func (a *app) agreeToMerge(ctx context.Context, m api.MergeRequest) error {
-	pending, err := api.GetMergeStatus.Get(ctx, a.apiClient())
+func (a *app) agreeToMerge(ctx context.Context, m merges.MergeRequest) error {
+	pending, err := merges.GetMergeStatus.Get(ctx, a.apiClient())
 	if err != nil || pending.Preview == nil {
 		return a.printSuccessIfOK(err, "No merge is waiting for your agreement. Nothing was changed.")
 	}
@@ -90,12 +91,12 @@ func (a *app) agreeToMerge(ctx context.Context, m api.MergeRequest) error {
 
 // signMerge prints the preview, reads the keeper's password and submits the keeper's signature for
 // the merge.
-func (a *app) signMerge(ctx context.Context, preview circlemerge.PreviewText, m api.MergeRequest, doneMessage string) (err error) {
+func (a *app) signMerge(ctx context.Context, preview circlemerge.PreviewText, m merges.MergeRequest, doneMessage string) (err error) {
 	printMergePreview(a.stderr, preview)
 	if m.Password, err = a.readPasswordOf(m.KeeperLogin); err != nil {
 		return err
 	}
-	return a.printSuccessIfOK(api.SignMerge.Run(ctx, a.apiClient(), m), "%s", doneMessage)
+	return a.printSuccessIfOK(merges.SignMerge.Run(ctx, a.apiClient(), m), "%s", doneMessage)
 }
 
 func printMergePreview(w io.Writer, b circlemerge.PreviewText) {
@@ -103,7 +104,7 @@ func printMergePreview(w io.Writer, b circlemerge.PreviewText) {
 }
 
 func (a *app) printMergeStatus(ctx context.Context) error {
-	return printResponse(ctx, a, api.GetMergeStatus, api.None{}, func(w io.Writer, m api.MergeStatus) {
+	return printResponse(ctx, a, merges.GetMergeStatus, api.None{}, func(w io.Writer, m merges.MergeStatus) {
 		if len(m.Messages)+len(m.Applicants) == 0 {
 			fmt.Fprintln(w, "No merge has been requested. See redhen merge --help.")
 		}
@@ -117,7 +118,7 @@ func (a *app) printMergeStatus(ctx context.Context) error {
 	})
 }
 
-func (a *app) printMergeApplicants(w io.Writer, list []api.MergeApplicant) {
+func (a *app) printMergeApplicants(w io.Writer, list []merges.MergeApplicant) {
 	for _, s := range list {
 		fmt.Fprintf(w, "%s\nBoth of you should see:\n\n    %s\n\nIf the words match: %s merge --approve %s\n", strings.Join(s.Messages, "\n"), formatVerificationWords(s.VerificationWords), a.program(), s.Box)
 	}

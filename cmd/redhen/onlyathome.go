@@ -7,19 +7,19 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 )
 
 func (a *app) passwordOnlyAtHomeCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "password-only-at-home LOGIN [on|off]", Short: "Show or set whether a password is refused from the internet", Args: cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			var setting api.PasswordOnlyAtHome
+			var setting boxapi.PasswordOnlyAtHome
 			switch word := strings.ToLower(strings.TrimSpace(args[len(args)-1])); {
 			case len(args) == 1:
-				setting, err = api.GetPasswordOnlyAtHome.Call(cmd.Context(), a.apiClient(), api.AccountRequest{Login: args[0]})
+				setting, err = boxapi.GetPasswordOnlyAtHome.Call(cmd.Context(), a.apiClient(), boxapi.AccountRequest{Login: args[0]})
 			case word == "on" || word == "off":
-				setting, err = api.SetPasswordOnlyAtHome.Call(cmd.Context(), a.apiClient(), api.SetPasswordOnlyAtHomeRequest{Login: args[0], Enabled: new(word == "on")})
+				setting, err = boxapi.SetPasswordOnlyAtHome.Call(cmd.Context(), a.apiClient(), boxapi.SetPasswordOnlyAtHomeRequest{Login: args[0], Enabled: new(word == "on")})
 			default:
 				err = &usageError{fmt.Errorf("%q is neither on nor off", args[1])}
 			}
@@ -31,7 +31,7 @@ func (a *app) passwordOnlyAtHomeCommand() *cobra.Command {
 	}
 }
 
-func printPasswordOnlyAtHome(w io.Writer, s api.PasswordOnlyAtHome) {
+func printPasswordOnlyAtHome(w io.Writer, s boxapi.PasswordOnlyAtHome) {
 	if s.Enabled {
 		fmt.Fprintf(w, "On: the password of %s logs in only at home. App passwords and access keys work everywhere.\n", s.Login)
 	} else {

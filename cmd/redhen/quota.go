@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/circle"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n/userinput"
 )
@@ -51,30 +51,30 @@ func (a *app) setKeeperShare(cmd *cobra.Command, text string, alsoSetsQuota bool
 	}
 	percent, err := parseKeeperShare(text)
 	if err == nil {
-		_, err = api.SetKeeperShare.Call(cmd.Context(), a.apiClient(), api.SetKeeperShareRequest{Percent: percent})
+		_, err = boxapi.SetKeeperShare.Call(cmd.Context(), a.apiClient(), boxapi.SetKeeperShareRequest{Percent: percent})
 	}
 	return err
 }
 
 // getOrSetQuota returns the current quotas. If args contains a size or "all", it sets the quota
 // first.
-func (a *app) getOrSetQuota(cmd *cobra.Command, login string, args []string) (api.BoxQuota, error) {
+func (a *app) getOrSetQuota(cmd *cobra.Command, login string, args []string) (boxapi.BoxQuota, error) {
 	switch {
 	case len(args) == 0 && login != "":
-		return api.BoxQuota{}, &usageError{errors.New("--for NAME requires a number of gigabytes, or “all”")}
+		return boxapi.BoxQuota{}, &usageError{errors.New("--for NAME requires a number of gigabytes, or “all”")}
 	case len(args) == 0:
-		return api.GetQuota.Get(cmd.Context(), a.apiClient())
+		return boxapi.GetQuota.Get(cmd.Context(), a.apiClient())
 	case userinput.Normalize(args[0]) == "all":
-		return api.SetQuota.Call(cmd.Context(), a.apiClient(), api.SetQuotaRequest{Login: login})
+		return boxapi.SetQuota.Call(cmd.Context(), a.apiClient(), boxapi.SetQuotaRequest{Login: login})
 	}
 	bytes, err := userinput.SizeArgument(args[0])
 	if err != nil {
-		return api.BoxQuota{}, &usageError{err}
+		return boxapi.BoxQuota{}, &usageError{err}
 	}
-	return api.SetQuota.Call(cmd.Context(), a.apiClient(), api.SetQuotaRequest{Login: login, LimitBytes: &bytes})
+	return boxapi.SetQuota.Call(cmd.Context(), a.apiClient(), boxapi.SetQuotaRequest{Login: login, LimitBytes: &bytes})
 }
 
-func printQuota(w io.Writer, quota api.BoxQuota) {
+func printQuota(w io.Writer, quota boxapi.BoxQuota) {
 	fmt.Fprintln(w, quota.Message)
 	for _, p := range quota.Users {
 		here := ""

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"go/ast"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -18,6 +19,7 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/api/ops"
+	"redhen/provision/testtier/testkit"
 )
 
 const openAPIFile = repositoryRoot + "appliance/frontend/api/ops/openapi.json"
@@ -39,7 +41,10 @@ func TestReference_API(t *testing.T) {
 }
 
 func TestReference_Headers(t *testing.T) {
-	source := readSource(t, "appliance") + readSource(t, "appliance/frontend/*") + readSource(t, "appliance/frontend/*/*")
+	var source string
+	for _, dir := range []string{"boot", "frontend/*", "frontend/*/*", "feature/*", "feature/*/*", "feature/*/*/*"} {
+		source += readSource(t, "appliance/"+dir)
+	}
 	checkSameNames(t, "api.md", findAll(`(?m)^### (Redhen-.*)`, readText(t, referenceDir+"api.md")), findAll(`"(Redhen-[\w-]+)"`, source))
 }
 
@@ -58,7 +63,7 @@ func documentedOperations(t *testing.T, source goSource) (all []documentedOperat
 		env := appliancetest.New(t, appliancetest.Config{EnableWebUI: true})
 		served = env.StartBox("oak", "Oak Street", env.Net.AddMachine()).Operations().Operations()
 	})
-	for _, file := range source.files("redhen/appliance/frontend/api") {
+	for _, file := range declarationFiles(t, source) {
 		for spec, comment := range file.specs() {
 			name, route := declaredRoute(spec)
 			if route == "" {
@@ -70,17 +75,39 @@ func documentedOperations(t *testing.T, source goSource) (all []documentedOperat
 				t.Fatalf("api.%s needs an implementation that a box serves, and a doc comment that starts with its name", name)
 			}
 			summary, details, _ := strings.Cut(capitalize(text), ". ")
-			family := capitalize(strings.ReplaceAll(strings.TrimSuffix(filepath.Base(file.name), ".go"), "_", " "))
+			family := capitalize(strings.ReplaceAll(familyName(file), "_", " "))
 			family = cmp.Or(familyTitles[family], family)
 			all = append(all, documentedOperation{served[i], name, family, strings.TrimSuffix(summary, ".") + ".", details})
 			served = slices.Delete(served, i, i+1)
 		}
 	}
 	for _, op := range served {
-		t.Fatalf("%s is not declared in package api", op.Route)
+		t.Fatalf("%s is declared neither in a package named …api nor in a file named …_api.go", op.Route)
 	}
 	slices.SortStableFunc(all, func(a, b documentedOperation) int { return cmp.Compare(a.family, b.family) })
 	return all
+}
+
+// declarationFiles returns the files that declare operations, sorted by family.
+func declarationFiles(t *testing.T, source goSource) (files []sourceFile) {
+	for _, pattern := range []string{"feature/*", "feature/*/*api", "frontend/api/boxapi"} {
+		dirs, err := fs.Glob(os.DirFS(repositoryRoot), "appliance/"+pattern)
+		testkit.Must(t, err)
+		for _, dir := range dirs {
+			for _, file := range source.files("redhen/" + dir) {
+				if strings.HasSuffix(dir, "api") || strings.HasSuffix(file.name, "_api.go") {
+					files = append(files, file)
+				}
+			}
+		}
+	}
+	slices.SortStableFunc(files, func(a, b sourceFile) int { return cmp.Compare(familyName(a)+".go", familyName(b)+".go") })
+	return files
+}
+
+// familyName returns the name of a file without its directory and its suffixes.
+func familyName(file sourceFile) string {
+	return strings.TrimSuffix(strings.TrimSuffix(filepath.Base(file.name), ".go"), "_api")
 }
 
 // familyTitles has the titles of the families whose file name makes a poor one, or that belong to a

@@ -68,7 +68,9 @@ func (s schemas) describe(t reflect.Type, inRequest bool) object {
 // reference adds the schema of a struct to s.named, and returns a reference to it.
 func (s schemas) reference(t reflect.Type, inRequest bool) object {
 	name := t.Name()
-	if pkg := path.Base(t.PkgPath()); pkg != "api" {
+	pkg := path.Base(t.PkgPath())
+	isDeclaration := strings.HasSuffix(pkg, "api") && pkg != "relayapi" || path.Dir(t.PkgPath()) == "redhen/appliance/feature"
+	if !isDeclaration {
 		name = pkg + "." + name
 	}
 	if inRequest && (!strings.HasSuffix(name, "Request") || name != t.Name()) {

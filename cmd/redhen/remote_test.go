@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/provision/testtier/testkit"
 )
 
@@ -147,7 +148,7 @@ func TestAddress_ReachesTheBoxOrSaysWhyNot(t *testing.T) {
 			t.Errorf("%s: %q after the requests %q, with %q unread", line, code, requests, unread)
 		}
 	}
-	if err := run(t.Context(), []string{"account", "add", "mia", "--address", box.host}, nil, io.Discard, io.Discard); !strings.HasSuffix(userMessage(err), "http://"+box.host+api.AddAccount.Page) {
+	if err := run(t.Context(), []string{"account", "add", "mia", "--address", box.host}, nil, io.Discard, io.Discard); !strings.HasSuffix(userMessage(err), "http://"+box.host+boxapi.AddAccount.Page) {
 		t.Errorf("the page is not named: %v", err)
 	}
 }

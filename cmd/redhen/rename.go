@@ -6,11 +6,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 )
 
 func (a *app) renameCommand() *cobra.Command {
-	var to api.RenameRequest
+	var to boxapi.RenameRequest
 	cmd := &cobra.Command{
 		Use: "rename", Short: "Rename this box or its house", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -24,7 +24,7 @@ func (a *app) renameCommand() *cobra.Command {
 			if messages == nil {
 				return &usageError{fmt.Errorf("--house NAME or --box NAME is required")}
 			}
-			err := api.Rename.Run(cmd.Context(), a.apiClient(), to)
+			err := boxapi.Rename.Run(cmd.Context(), a.apiClient(), to)
 			return a.printSuccessIfOK(err, "%s", strings.Join(messages, " "))
 		},
 	}

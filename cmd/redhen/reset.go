@@ -4,6 +4,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/i18n"
 )
 
@@ -13,7 +14,7 @@ func (a *app) resetCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "reset", Aliases: []string{"anew"}, Short: "Archive the data of a box that cannot start, and start it as a new box", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := api.ResetBox.Run(cmd.Context(), a.apiClient(), api.None{}); err != nil {
+			if err := boxapi.ResetBox.Run(cmd.Context(), a.apiClient(), api.None{}); err != nil {
 				return err
 			}
 			tr := i18n.English()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"redhen/appliance/feature/maintenance"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
 	"redhen/appliance/system/restore"
@@ -22,7 +23,7 @@ func (a *app) markRestoredCommand() *cobra.Command {
 			"lacks instead of deleting them. The command also works while the box is stopped, which is safest\n" +
 			"because no app can sync first.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			err := api.MarkRestored.Run(cmd.Context(), a.apiClient(), api.None{})
+			err := maintenance.MarkRestored.Run(cmd.Context(), a.apiClient(), api.None{})
 			if e, ok := errors.AsType[*api.Error](err); ok && a.remote == nil && e.Code == api.CodeBoxNotRunning {
 				if _, statErr := os.Stat(filepath.Join(a.stateDir, statedir.KeyFile)); statErr == nil || statedir.DataDir(a.stateDir) != a.stateDir {
 					err = restore.MarkRestoredOffline(a.stateDir)

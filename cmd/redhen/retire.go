@@ -7,12 +7,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"redhen/appliance/feature/maintenance"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/i18n"
 )
 
 func (a *app) retireCommand() *cobra.Command {
-	var request api.RetireRequest
+	var request maintenance.RetireRequest
 	var cancel bool
 	cmd := &cobra.Command{
 		Use: "retire", Short: "Move this box's data to other houses and leave the circle", Args: cobra.NoArgs,
@@ -21,19 +23,19 @@ func (a *app) retireCommand() *cobra.Command {
 			"stay.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if cancel {
-				err := api.CancelRetire.Run(cmd.Context(), a.apiClient(), api.None{})
+				err := maintenance.CancelRetire.Run(cmd.Context(), a.apiClient(), api.None{})
 				return a.printSuccessIfOK(err, "Cancelled. This box stays in the circle.")
 			}
 			if request.TypedBoxName == "" {
 				return &usageError{fmt.Errorf("--confirm NAME is required: the name of this box, which will leave the circle permanently")}
 			}
-			if r, err := api.GetStatus.Get(cmd.Context(), a.apiClient()); err == nil && !a.jsonOutput {
+			if r, err := boxapi.GetStatus.Get(cmd.Context(), a.apiClient()); err == nil && !a.jsonOutput {
 				if warning := r.DescribeLeaveRisk(i18n.English()); warning != "" {
 					fmt.Fprintln(a.stdout, warning)
 				}
 			}
-			last := api.RetireProgress{RemainingSpaceCount: -1}
-			err := api.Retire.Run(cmd.Context(), a.apiClient(), request, func(r api.RetireProgress) {
+			last := maintenance.RetireProgress{RemainingSpaceCount: -1}
+			err := maintenance.Retire.Run(cmd.Context(), a.apiClient(), request, func(r maintenance.RetireProgress) {
 				if r == last {
 					return
 				}
@@ -53,7 +55,7 @@ func (a *app) retireCommand() *cobra.Command {
 }
 
 // formatRetireProgress describes what a retiring box still has to move to other houses.
-func formatRetireProgress(r api.RetireProgress) string {
+func formatRetireProgress(r maintenance.RetireProgress) string {
 	var remaining []string
 	if r.UnreplicatedChangeCount > 0 {
 		remaining = append(remaining, pluralize(r.UnreplicatedChangeCount, "change")+" to send to other houses")

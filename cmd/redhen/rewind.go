@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"redhen/appliance/feature/files/fileapi"
 	"redhen/appliance/files/rewind"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
@@ -68,12 +69,12 @@ func (c *rewindCommand) run(ctx context.Context, space string, timeWords []strin
 	case err != nil:
 		return err
 	case c.dismiss:
-		err := api.DismissBursts.Run(ctx, c.apiClient(), api.SpaceRequest{Space: c.space})
+		err := fileapi.DismissBursts.Run(ctx, c.apiClient(), fileapi.SpaceRequest{Space: c.space})
 		return c.printSuccessIfOK(err, "Dismissed the notice. No file was changed.")
 	case len(timeWords) == 0:
 		return c.listBursts(ctx)
 	}
-	preview, err := api.PreviewRewind.Call(ctx, c.apiClient(), api.RewindRequest{Space: c.space, Request: c.request})
+	preview, err := fileapi.PreviewRewind.Call(ctx, c.apiClient(), fileapi.RewindRequest{Space: c.space, Request: c.request})
 	if err != nil {
 		return err
 	}
@@ -91,7 +92,7 @@ func (c *rewindCommand) run(ctx context.Context, space string, timeWords []strin
 
 // selectSpace finds the space that has the given name or, failing that, the given title.
 func (c *rewindCommand) selectSpace(ctx context.Context, name string) error {
-	all, err := api.ListSpaces.Get(ctx, c.apiClient())
+	all, err := fileapi.ListSpaces.Get(ctx, c.apiClient())
 	if err != nil {
 		return err
 	}
@@ -116,7 +117,7 @@ func (c *rewindCommand) selectSpace(ctx context.Context, name string) error {
 }
 
 func (c *rewindCommand) listBursts(ctx context.Context) error {
-	return printResponse(ctx, c.app, api.ListBursts, api.PathRequest{Space: c.space, Path: c.request.Path}, func(w io.Writer, bursts []rewind.Burst) {
+	return printResponse(ctx, c.app, fileapi.ListBursts, fileapi.PathRequest{Space: c.space, Path: c.request.Path}, func(w io.Writer, bursts []rewind.Burst) {
 		if len(bursts) == 0 {
 			fmt.Fprintln(w, "No file was overwritten, renamed or deleted in the last 30 days.")
 			return
@@ -169,7 +170,7 @@ func (c *rewindCommand) commandFor(r rewind.Request) string {
 
 func (c *rewindCommand) apply(ctx context.Context, r rewind.Request) error {
 	last := time.Now()
-	final, err := api.Rewind.Call(ctx, c.apiClient(), api.RewindRequest{Space: c.space, Request: r}, func(p api.RewindProgress) {
+	final, err := fileapi.Rewind.Call(ctx, c.apiClient(), fileapi.RewindRequest{Space: c.space, Request: r}, func(p fileapi.RewindProgress) {
 		if !c.jsonOutput && time.Since(last) >= importProgressInterval {
 			last = time.Now()
 			fmt.Fprintf(c.stderr, "%d of %d changes made.\n", p.DoneCount, p.TotalCount)

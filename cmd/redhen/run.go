@@ -19,6 +19,7 @@ import (
 
 	"redhen/appliance"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/gateway"
 	"redhen/appliance/frontend/screen"
 	"redhen/appliance/health/degraded"
@@ -192,8 +193,8 @@ func (a *app) runBox(ctx context.Context, f runFlags) error {
 // prints the message again after each restart that changes whether or why the box is degraded, that
 // is, unable to run normally.
 func (a *app) serve(ctx context.Context, cfg appliance.Config, f runFlags) error {
-	var last *api.BoxInfo
-	err := appliance.Serve(ctx, cfg, func(info api.BoxInfo) error {
+	var last *boxapi.BoxInfo
+	err := appliance.Serve(ctx, cfg, func(info boxapi.BoxInfo) error {
 		if last != nil && (a.jsonOutput || last.DegradedReason.Code == info.DegradedReason.Code) {
 			return nil
 		}
@@ -229,7 +230,7 @@ func openScreenAndLED(log *slog.Logger) (p screen.Panel, release func()) {
 	}
 }
 
-func (a *app) printStartMessage(w io.Writer, b api.BoxInfo, isBehindProxy bool) {
+func (a *app) printStartMessage(w io.Writer, b boxapi.BoxInfo, isBehindProxy bool) {
 	if b.WebAddress != "" {
 		fmt.Fprintln(w, "Web interface:", localWebURL(b.WebAddress))
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"redhen/appliance/feature/maintenance"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
 )
@@ -22,7 +23,7 @@ func (a *app) unsentWritesCommand() *cobra.Command {
 			"The readable changes are still replicated. The box does not delete unused data until you discard\n" +
 			"the corrupt journals.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			found, err := api.GetCorruptJournals.Get(cmd.Context(), a.apiClient())
+			found, err := maintenance.GetCorruptJournals.Get(cmd.Context(), a.apiClient())
 			switch {
 			case err != nil:
 				return err
@@ -31,7 +32,7 @@ func (a *app) unsentWritesCommand() *cobra.Command {
 			case !discard:
 				return a.printResult(found, func(w io.Writer) { fmt.Fprintf(w, "%s\nThen: %s unsent --give-up\n", found.Message, a.program()) })
 			}
-			err = api.DiscardCorruptJournals.Run(cmd.Context(), a.apiClient(), api.None{})
+			err = maintenance.DiscardCorruptJournals.Run(cmd.Context(), a.apiClient(), api.None{})
 			return a.printSuccessIfOK(err, "Discarded the corrupt journals. The box will delete unused data again.")
 		},
 	}
@@ -46,7 +47,7 @@ func (a *app) scrubCommand() *cobra.Command {
 			"month, at a low speed. After Ctrl-C the scrub continues at that speed.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			lastPercent := -1
-			last, err := api.Scrub.Call(cmd.Context(), a.apiClient(), api.None{}, func(s api.ScrubProgress) {
+			last, err := maintenance.Scrub.Call(cmd.Context(), a.apiClient(), api.None{}, func(s maintenance.ScrubProgress) {
 				percent := int(100 * s.ReadBytes / max(s.TotalBytes, 1))
 				if percent == lastPercent {
 					return

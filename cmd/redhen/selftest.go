@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"redhen/appliance/feature/maintenance"
 	"redhen/appliance/frontend/api"
 	"redhen/provision/sleep"
 )
@@ -16,7 +17,7 @@ import (
 const selfTestPollInterval = 250 * time.Millisecond
 
 func (a *app) selfTestCommand() *cobra.Command {
-	var o api.SelfTestRequest
+	var o maintenance.SelfTestRequest
 	var last, whole bool
 	cmd := &cobra.Command{
 		Use: "selftest", Short: "Test the hardware of this box", Args: cobra.NoArgs,
@@ -25,7 +26,7 @@ func (a *app) selfTestCommand() *cobra.Command {
 			"if the test finds a problem.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !last {
-				if _, err := api.StartSelfTest.Call(cmd.Context(), a.apiClient(), o); err != nil {
+				if _, err := maintenance.StartSelfTest.Call(cmd.Context(), a.apiClient(), o); err != nil {
 					return err
 				}
 			}
@@ -44,9 +45,9 @@ func (a *app) selfTestCommand() *cobra.Command {
 }
 
 // awaitSelfTest returns the report once no test is running. It shows the progress on standard error.
-func (a *app) awaitSelfTest(ctx context.Context) (api.SelfTestReport, error) {
+func (a *app) awaitSelfTest(ctx context.Context) (maintenance.SelfTestReport, error) {
 	for shown := ""; ; {
-		r, err := api.GetSelfTestReport.Get(ctx, a.apiClient())
+		r, err := maintenance.GetSelfTestReport.Get(ctx, a.apiClient())
 		if err != nil || !r.Running {
 			return r, err
 		}
@@ -60,7 +61,7 @@ func (a *app) awaitSelfTest(ctx context.Context) (api.SelfTestReport, error) {
 	}
 }
 
-func (a *app) printSelfTest(r api.SelfTestReport, whole bool) error {
+func (a *app) printSelfTest(r maintenance.SelfTestReport, whole bool) error {
 	text := r.Overview
 	if whole {
 		text = r.Text

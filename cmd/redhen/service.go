@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/feature/services/service"
+	"redhen/appliance/feature/services/serviceapi"
 	"redhen/appliance/frontend/api"
 )
 
@@ -55,7 +56,7 @@ func (a *app) serviceListCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List the services and their runners", Args: cobra.NoArgs}
 	as := cmd.Flags().String("as", "", "list only the services that this user manages, or all for a keeper")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return printResponse(cmd.Context(), a, api.ListServices, api.UserRequest{As: *as}, func(w io.Writer, list []service.Overview) {
+		return printResponse(cmd.Context(), a, serviceapi.ListServices, api.UserRequest{As: *as}, func(w io.Writer, list []service.Overview) {
 			if len(list) == 0 {
 				fmt.Fprintln(w, "There are no services. Create one with redhen service create NAME --as LOGIN.")
 			}
@@ -67,7 +68,7 @@ func (a *app) serviceListCommand() *cobra.Command {
 	return cmd
 }
 
-func addServiceSettingsFlags(cmd *cobra.Command, s *api.ServiceSettings) {
+func addServiceSettingsFlags(cmd *cobra.Command, s *serviceapi.ServiceSettings) {
 	cmd.Flags().StringVar(&s.Audience, "audience", "", "who can use the service: managers (as for a new service), circle or public")
 	cmd.Flags().StringArrayVar(&s.RedirectURIs, "redirect", nil, "`URL` to which a login may return; repeat the flag for several")
 	cmd.Flags().StringArrayVar(&s.LogoutURIs, "logout-redirect", nil, "`URL` to which a logout may return (default: any at the host of a --redirect)")
@@ -75,21 +76,21 @@ func addServiceSettingsFlags(cmd *cobra.Command, s *api.ServiceSettings) {
 }
 
 func (a *app) serviceCreateCommand() *cobra.Command {
-	var settings api.ServiceSettings
+	var settings serviceapi.ServiceSettings
 	cmd := managerCommand("create NAME", "Create a service", func(ctx context.Context, as string, args []string) error {
-		return a.printService(api.CreateService.Call(ctx, a.apiClient(), api.CreateServiceRequest{Service: args[0], As: as, ServiceSettings: settings}))
+		return a.printService(serviceapi.CreateService.Call(ctx, a.apiClient(), serviceapi.CreateServiceRequest{Service: args[0], As: as, ServiceSettings: settings}))
 	})
 	addServiceSettingsFlags(cmd, &settings)
 	return cmd
 }
 
 func (a *app) serviceSetCommand() *cobra.Command {
-	var r api.UpdateServiceRequest
+	var r serviceapi.UpdateServiceRequest
 	cmd := managerCommand("set NAME", "Change the settings, domains or managers of a service", func(ctx context.Context, as string, args []string) error {
 		r.RedirectURIs = slices.DeleteFunc(r.RedirectURIs, func(uri string) bool { return uri == "" })
 		r.LogoutURIs = slices.DeleteFunc(r.LogoutURIs, func(uri string) bool { return uri == "" })
 		r.Service, r.As = args[0], as
-		return a.printService(api.UpdateService.Call(ctx, a.apiClient(), r))
+		return a.printService(serviceapi.UpdateService.Call(ctx, a.apiClient(), r))
 	})
 	cmd.Long = "Change the settings, one domain or one manager of a service. The URLs given with --redirect\n" +
 		"or --logout-redirect replace the previous ones, and an empty URL removes them all."
@@ -103,34 +104,34 @@ func (a *app) serviceSetCommand() *cobra.Command {
 }
 
 func (a *app) serviceTokenCommand() *cobra.Command {
-	var r api.RunnerTokenRequest
+	var r serviceapi.RunnerTokenRequest
 	cmd := managerCommand("token NAME", "Print a new token with which a runner connects to this box", func(ctx context.Context, as string, args []string) error {
 		r.Service, r.As = args[0], as
-		return printResponse(ctx, a, api.AddRunnerToken, r, func(w io.Writer, token api.RunnerToken) { fmt.Fprintln(w, token.Token) })
+		return printResponse(ctx, a, serviceapi.AddRunnerToken, r, func(w io.Writer, token serviceapi.RunnerToken) { fmt.Fprintln(w, token.Token) })
 	})
 	cmd.Flags().StringVar(&r.Label, "label", "", "name of the runner's machine")
 	return cmd
 }
 
 func (a *app) resetClientSecret(ctx context.Context, as string, args []string) error {
-	return printResponse(ctx, a, api.ResetClientSecret, api.ServiceRequest{Service: args[0], As: as}, func(w io.Writer, c api.ServiceClient) {
+	return printResponse(ctx, a, serviceapi.ResetClientSecret, serviceapi.ServiceRequest{Service: args[0], As: as}, func(w io.Writer, c serviceapi.ServiceClient) {
 		fmt.Fprintf(w, "Issuer:        %s\nClient ID:     %s\nClient secret: %s\n", cmp.Or(c.Issuer, noIssuerText), c.ClientID, c.ClientSecret)
 		fmt.Fprintln(w, "The secret is shown only once.")
 	})
 }
 
 func (a *app) revokeRunnerToken(ctx context.Context, as string, args []string) error {
-	err := api.RevokeRunnerToken.Run(ctx, a.apiClient(), api.RevokeRunnerTokenRequest{Service: args[0], As: as, ID: args[1]})
+	err := serviceapi.RevokeRunnerToken.Run(ctx, a.apiClient(), serviceapi.RevokeRunnerTokenRequest{Service: args[0], As: as, ID: args[1]})
 	return a.printSuccessIfOK(err, "Revoked the token %s.", args[1])
 }
 
 func (a *app) removeService(ctx context.Context, as string, args []string) error {
-	err := api.RemoveService.Run(ctx, a.apiClient(), api.ServiceRequest{Service: args[0], As: as})
+	err := serviceapi.RemoveService.Run(ctx, a.apiClient(), serviceapi.ServiceRequest{Service: args[0], As: as})
 	return a.printSuccessIfOK(err, "Removed %s. You can undo this for 30 days with redhen service restore.", args[0])
 }
 
 func (a *app) restoreService(ctx context.Context, as string, args []string) error {
-	err := api.RestoreService.Run(ctx, a.apiClient(), api.ServiceRequest{Service: args[0], As: as})
+	err := serviceapi.RestoreService.Run(ctx, a.apiClient(), serviceapi.ServiceRequest{Service: args[0], As: as})
 	return a.printSuccessIfOK(err, "Restored %s. If it has runners, start them again.", args[0])
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/feature/services/service"
+	"redhen/appliance/feature/services/serviceapi"
 	"redhen/appliance/feature/services/settingtext"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n/userinput"
@@ -61,7 +62,7 @@ func commandWithProgramArgs(use, short string, run func(ctx context.Context, as,
 
 // programFlags holds the flags of "service install" and "service update".
 type programFlags struct {
-	api.ProgramRequest
+	serviceapi.ProgramRequest
 	archive, port, memory, disk string
 	env, secretEnv              []string
 	envFile, secretEnvFile      string
@@ -164,15 +165,15 @@ func readVariables(file string) (map[string]string, error) {
 
 func (a *app) sendProgram(ctx context.Context, f programFlags) (err error) {
 	reportedAt := time.Now()
-	report := func(p api.ProgramProgress) {
+	report := func(p serviceapi.ProgramProgress) {
 		if !a.jsonOutput && time.Since(reportedAt) >= importProgressInterval {
 			reportedAt = time.Now()
 			fmt.Fprintf(a.stderr, "%d of %d MB of the image stored.\n", p.DoneBytes/1e6, p.TotalBytes/1e6)
 		}
 	}
-	var last api.ProgramProgress
+	var last serviceapi.ProgramProgress
 	if f.archive == "" {
-		last, err = api.InstallProgram.Call(ctx, a.apiClient(), f.ProgramRequest, report)
+		last, err = serviceapi.InstallProgram.Call(ctx, a.apiClient(), f.ProgramRequest, report)
 	} else {
 		archive, openErr := os.Open(f.archive)
 		if openErr != nil {
@@ -183,7 +184,7 @@ func (a *app) sendProgram(ctx context.Context, f programFlags) (err error) {
 			return &usageError{fmt.Errorf("%s is a folder, so pack it with tar first", f.archive)}
 		}
 		f.Image = filepath.Base(f.archive)
-		last, err = api.UploadProgram.Call(ctx, a.apiClient(), api.NewUploadProgramRequest(f.ProgramRequest, archive), report)
+		last, err = serviceapi.UploadProgram.Call(ctx, a.apiClient(), serviceapi.NewUploadProgramRequest(f.ProgramRequest, archive), report)
 	}
 	if err != nil {
 		return err
@@ -213,13 +214,13 @@ func writeProgram(row func(label, value string), name string, p *service.Program
 
 func (a *app) stopService(isStopped bool, done string) func(context.Context, string, []string) error {
 	return func(ctx context.Context, as string, args []string) error {
-		r := api.ProgramRequest{Service: args[0], As: as, IsUpdate: true, ProgramSettings: service.ProgramSettings{IsStopped: &isStopped}}
-		return a.printSuccessIfOK(api.InstallProgram.Run(ctx, a.apiClient(), r, func(api.ProgramProgress) {}), done, args[0])
+		r := serviceapi.ProgramRequest{Service: args[0], As: as, IsUpdate: true, ProgramSettings: service.ProgramSettings{IsStopped: &isStopped}}
+		return a.printSuccessIfOK(serviceapi.InstallProgram.Run(ctx, a.apiClient(), r, func(serviceapi.ProgramProgress) {}), done, args[0])
 	}
 }
 
 func (a *app) printServiceLog(ctx context.Context, as string, args []string) error {
-	return printResponse(ctx, a, api.GetServiceLog, api.ServiceRequest{Service: args[0], As: as}, func(w io.Writer, logs []service.Output) {
+	return printResponse(ctx, a, serviceapi.GetServiceLog, serviceapi.ServiceRequest{Service: args[0], As: as}, func(w io.Writer, logs []service.Output) {
 		if len(logs) == 0 {
 			fmt.Fprintln(a.stderr, "No box that is online has run the program since it started.")
 		}
@@ -231,14 +232,14 @@ func (a *app) printServiceLog(ctx context.Context, as string, args []string) err
 
 func (a *app) serviceExecCommand() *cobra.Command {
 	return commandWithProgramArgs("exec NAME -- COMMAND [ARGUMENT...]", "Run a command in the container of a hosted service", func(ctx context.Context, as, name string, args []string) (err error) {
-		r := api.ExecRequest{Service: name, As: as, Args: args}
+		r := serviceapi.ExecRequest{Service: name, As: as, Args: args}
 		if len(args) == 1 { // a whole line in quotes
 			r.Args, err = settingtext.Command(args[0])
 		}
 		if err != nil || len(args) == 0 {
 			return &usageError{cmp.Or(err, errors.New("give the command after --"))}
 		}
-		out, err := api.ExecInService.Call(ctx, a.apiClient(), r)
+		out, err := serviceapi.ExecInService.Call(ctx, a.apiClient(), r)
 		if err != nil {
 			return err
 		}
@@ -253,10 +254,10 @@ func (a *app) serviceExecCommand() *cobra.Command {
 }
 
 func (a *app) serviceHistoryCommand() *cobra.Command {
-	var r api.SnapshotListRequest
+	var r serviceapi.SnapshotListRequest
 	cmd := managerCommand("history NAME", "List the snapshots of a hosted service", func(ctx context.Context, as string, args []string) error {
 		r.Service, r.As = args[0], as
-		return printResponse(ctx, a, api.ListSnapshots, r, func(w io.Writer, list []service.Snapshot) {
+		return printResponse(ctx, a, serviceapi.ListSnapshots, r, func(w io.Writer, list []service.Snapshot) {
 			table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 			defer table.Flush()
 			fmt.Fprintln(table, "ID\tTIME\tIMAGE\tNOTE")
@@ -271,16 +272,16 @@ func (a *app) serviceHistoryCommand() *cobra.Command {
 }
 
 func (a *app) rollBackService(ctx context.Context, as string, args []string) error {
-	return printResponse(ctx, a, api.RollBackService, api.SnapshotRequest{Service: args[0], As: as, Snapshot: args[1]}, func(w io.Writer, s service.Snapshot) {
+	return printResponse(ctx, a, serviceapi.RollBackService, serviceapi.SnapshotRequest{Service: args[0], As: as, Snapshot: args[1]}, func(w io.Writer, s service.Snapshot) {
 		fmt.Fprintf(w, "%s goes back to snapshot %s of %s, with the image %s. Later snapshots are kept.\n", args[0], s.ID, s.Time.Local().Format(time.DateTime), s.Image)
 	})
 }
 
 func (a *app) serviceDownloadCommand() *cobra.Command {
-	var r api.SnapshotRequest
+	var r serviceapi.SnapshotRequest
 	cmd := managerCommand("download NAME FILE", "Save the volumes of a hosted service as a new tar archive, or print it for the name -", func(ctx context.Context, as string, args []string) error {
 		r.Service, r.As = args[0], as
-		archive, err := api.DownloadServiceData.OpenBody(ctx, a.apiClient(), r)
+		archive, err := serviceapi.DownloadServiceData.OpenBody(ctx, a.apiClient(), r)
 		if err != nil {
 			return err
 		}
@@ -305,7 +306,7 @@ func (a *app) serviceDownloadCommand() *cobra.Command {
 
 func (a *app) serviceHostingCommand() *cobra.Command {
 	return &cobra.Command{Use: "hosting", Short: "List the hosted services, and what this box does for each", Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error {
-		return printResponse(cmd.Context(), a, api.ListHosting, api.None{}, func(w io.Writer, list []service.HostingOverview) {
+		return printResponse(cmd.Context(), a, serviceapi.ListHosting, api.None{}, func(w io.Writer, list []service.HostingOverview) {
 			if len(list) == 0 {
 				fmt.Fprintln(w, "There are no hosted services. Install one with redhen service install.")
 			}
@@ -318,11 +319,11 @@ func (a *app) serviceHostingCommand() *cobra.Command {
 }
 
 func (a *app) allowHosting(ctx context.Context, name string) error {
-	err := api.AllowHosting.Run(ctx, a.apiClient(), api.AllowHostingRequest{Service: name})
+	err := serviceapi.AllowHosting.Run(ctx, a.apiClient(), serviceapi.AllowHostingRequest{Service: name})
 	return a.printSuccessIfOK(err, "%s may run on this box. It uses your internet address, and shares the kernel with everybody's files. Undo this with redhen service withdraw.", name)
 }
 
 func (a *app) withdrawHosting(ctx context.Context, name string) error {
-	err := api.WithdrawHosting.Run(ctx, a.apiClient(), api.WithdrawHostingRequest{Service: name})
+	err := serviceapi.WithdrawHosting.Run(ctx, a.apiClient(), serviceapi.WithdrawHostingRequest{Service: name})
 	return a.printSuccessIfOK(err, "%s may not run on this box. Its data stays in the circle.", name)
 }

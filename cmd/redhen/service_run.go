@@ -15,8 +15,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/feature/services/service"
+	"redhen/appliance/feature/services/serviceapi"
 	"redhen/appliance/feature/services/tunnel"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/cmd/redhen/runner"
 	"redhen/provision/statedir"
@@ -95,7 +97,7 @@ func readToken(path string) (string, error) {
 func (a *app) runnerBoxURL(ctx context.Context, flag string) (string, error) {
 	if flag == "" {
 		flag = page.SharedLocalHostName
-		if info, err := api.GetBox.Get(ctx, a.apiClient()); err == nil && info.WebAddress != "" {
+		if info, err := boxapi.GetBox.Get(ctx, a.apiClient()); err == nil && info.WebAddress != "" {
 			flag = info.WebAddress
 		}
 	}
@@ -122,5 +124,5 @@ func explainRunnerError(err error, cfg runner.Config) error {
 }
 
 func (a *app) moveService(ctx context.Context, as string, args []string) error {
-	return a.printService(api.MoveService.Call(ctx, a.apiClient(), api.ServiceRequest{Service: args[0], As: as}))
+	return a.printService(serviceapi.MoveService.Call(ctx, a.apiClient(), serviceapi.ServiceRequest{Service: args[0], As: as}))
 }

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/term"
 
 	"redhen/appliance/feature/websites/draft"
+	"redhen/appliance/feature/websites/siteapi"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
 	"redhen/provision/text/collation"
@@ -44,7 +45,7 @@ func (a *app) siteCommand() *cobra.Command {
 	}
 	cmd.Flags().StringVar(&o.sourcePath, "from", "", "folder, ZIP or .xdc file to publish")
 	cmd.Flags().StringVar(&o.creatorLogin, "as", "", "login name of the site's editor; required for a new site if the circle has several accounts")
-	cmd.Flags().StringVar(&o.audience, "for", "", "who can see the site: "+strings.Join(api.AudienceNames(), ", "))
+	cmd.Flags().StringVar(&o.audience, "for", "", "who can see the site: "+strings.Join(siteapi.AudienceNames(), ", "))
 	cmd.Flags().StringVar((*string)(&o.unlinked), "unlinked", "", "private or public: what to do with files that start with _ and to which no page refers")
 	cmd.Flags().BoolVar(&o.undo, "undo", false, "restore the previously published version")
 	return cmd
@@ -57,14 +58,14 @@ func (a *siteCommandArgs) run(ctx context.Context) error {
 		return &usageError{errors.New("a site name is required")}
 	case a.sourcePath != "" && a.undo:
 		return &usageError{errors.New("specify either --from or --undo")}
-	case a.audience != "" && !slices.Contains(api.AudienceNames(), a.audience):
-		return &usageError{fmt.Errorf("--for must be one of: %s", strings.Join(api.AudienceNames(), ", "))}
+	case a.audience != "" && !slices.Contains(siteapi.AudienceNames(), a.audience):
+		return &usageError{fmt.Errorf("--for must be one of: %s", strings.Join(siteapi.AudienceNames(), ", "))}
 	case a.unlinked != "" && (a.sourcePath == "" || a.unlinked != draft.UnlinkedPrivate && a.unlinked != draft.UnlinkedPublic):
 		return &usageError{errors.New("--unlinked must be private or public, and needs --from")}
 	case !changesContent && a.audience == "":
 		return a.printSites(ctx)
 	case !changesContent:
-		return printResponse(ctx, a.app, api.SetSiteAudience, api.SetAudienceRequest{Site: a.name, As: a.creatorLogin, Audience: a.audience}, func(w io.Writer, site api.Site) { a.printAudienceAndURL(ctx, w, site) })
+		return printResponse(ctx, a.app, siteapi.SetSiteAudience, siteapi.SetAudienceRequest{Site: a.name, As: a.creatorLogin, Audience: a.audience}, func(w io.Writer, site siteapi.Site) { a.printAudienceAndURL(ctx, w, site) })
 	}
 	result, err := a.applyChanges(ctx)
 	if err != nil {
@@ -79,30 +80,30 @@ func (a *siteCommandArgs) run(ctx context.Context) error {
 // applyChanges changes a website's content and its audience (who may view it). A narrower audience
 // is set before the content changes and a wider one afterwards, so that nobody sees pages that were
 // not meant for them.
-func (a *siteCommandArgs) applyChanges(ctx context.Context) (result api.PublishResult, err error) {
+func (a *siteCommandArgs) applyChanges(ctx context.Context) (result siteapi.PublishResult, err error) {
 	if a.audience != "" {
 		all, err := a.matchingSites(ctx)
-		if err == nil && len(all) == 1 && slices.Index(api.AudienceNames(), a.audience) < slices.Index(api.AudienceNames(), all[0].Audience) {
-			_, err = api.SetSiteAudience.Call(ctx, a.apiClient(), api.SetAudienceRequest{Site: a.name, As: a.creatorLogin, Audience: a.audience})
+		if err == nil && len(all) == 1 && slices.Index(siteapi.AudienceNames(), a.audience) < slices.Index(siteapi.AudienceNames(), all[0].Audience) {
+			_, err = siteapi.SetSiteAudience.Call(ctx, a.apiClient(), siteapi.SetAudienceRequest{Site: a.name, As: a.creatorLogin, Audience: a.audience})
 		}
 		if err != nil {
 			return result, err
 		}
 	}
 	if a.undo {
-		result, err = api.UndoSitePublish.Call(ctx, a.apiClient(), api.SiteRequest{Site: a.name, As: a.creatorLogin})
+		result, err = siteapi.UndoSitePublish.Call(ctx, a.apiClient(), siteapi.SiteRequest{Site: a.name, As: a.creatorLogin})
 	} else {
 		result, err = a.publishOrAsk(ctx)
 	}
 	if err == nil && a.audience != "" {
-		result.Site, err = api.SetSiteAudience.Call(ctx, a.apiClient(), api.SetAudienceRequest{Site: result.Name, As: a.creatorLogin, Audience: a.audience})
+		result.Site, err = siteapi.SetSiteAudience.Call(ctx, a.apiClient(), siteapi.SetAudienceRequest{Site: result.Name, As: a.creatorLogin, Audience: a.audience})
 	}
 	return result, err
 }
 
 // publishOrAsk publishes the site. In a terminal, it asks before new unlinked files become public.
 // It then sends the source a second time, which is impossible with a pipe.
-func (a *siteCommandArgs) publishOrAsk(ctx context.Context) (api.PublishResult, error) {
+func (a *siteCommandArgs) publishOrAsk(ctx context.Context) (siteapi.PublishResult, error) {
 	stdin, isFile := a.stdin.(*os.File)
 	source, err := os.Stat(a.sourcePath)
 	if a.unlinked != "" || a.jsonOutput || !isFile || !term.IsTerminal(int(stdin.Fd())) || !isTerminal(a.stderr) || err != nil || !source.IsDir() && !source.Mode().IsRegular() {
@@ -110,7 +111,7 @@ func (a *siteCommandArgs) publishOrAsk(ctx context.Context) (api.PublishResult, 
 	}
 	result, err := a.publish(ctx, draft.UnlinkedAsk)
 	question, ok := errors.AsType[*api.Error](err)
-	if !ok || question.Code != api.CodeUnlinkedFiles {
+	if !ok || question.Code != siteapi.CodeUnlinkedFiles {
 		return result, err
 	}
 	fmt.Fprintf(sanitizingWriter{a.stderr}, "%s\nKeep them private? [Y/n] ", question.Message)
@@ -120,16 +121,16 @@ func (a *siteCommandArgs) publishOrAsk(ctx context.Context) (api.PublishResult, 
 	return a.publish(ctx, draft.UnlinkedPrivate)
 }
 
-func (a *siteCommandArgs) publish(ctx context.Context, unlinked draft.UnlinkedPolicy) (api.PublishResult, error) {
+func (a *siteCommandArgs) publish(ctx context.Context, unlinked draft.UnlinkedPolicy) (siteapi.PublishResult, error) {
 	file, err := os.Open(a.sourcePath)
 	if err != nil {
-		return api.PublishResult{}, &usageError{err}
+		return siteapi.PublishResult{}, &usageError{err}
 	}
 	defer file.Close()
 	if info, err := file.Stat(); err != nil || !info.IsDir() {
-		return api.PublishSite.Call(ctx, a.apiClient(), api.PublishRequest{Site: a.name, As: a.creatorLogin, Unlinked: unlinked, Upload: api.Upload{Content: file}})
+		return siteapi.PublishSite.Call(ctx, a.apiClient(), siteapi.PublishRequest{Site: a.name, As: a.creatorLogin, Unlinked: unlinked, Upload: api.Upload{Content: file}})
 	}
-	result, err := a.apiClient().PublishFolder(ctx, a.name, a.creatorLogin, unlinked, os.DirFS(a.sourcePath))
+	result, err := siteapi.PublishFolder(ctx, a.apiClient(), a.name, a.creatorLogin, unlinked, os.DirFS(a.sourcePath))
 	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
 		err = &api.Error{Code: api.CodeFileError, Message: fmt.Sprintf("Cannot read %s (%v). Nothing was published. Fix it or remove it from the folder, then try again.", collation.DisplayName(pathErr.Path), pathErr.Err)}
 	}
@@ -138,9 +139,11 @@ func (a *siteCommandArgs) publish(ctx context.Context, unlinked draft.UnlinkedPo
 
 // matchingSites returns the sites whose name or title matches the name argument, or all sites if no
 // name was given.
-func (a *siteCommandArgs) matchingSites(ctx context.Context) ([]api.Site, error) {
-	all, err := api.ListSites.Get(ctx, a.apiClient())
-	return slices.DeleteFunc(all, func(s api.Site) bool { return a.name != "" && s.Name != a.name && !strings.EqualFold(s.Title, a.name) }), err
+func (a *siteCommandArgs) matchingSites(ctx context.Context) ([]siteapi.Site, error) {
+	all, err := siteapi.ListSites.Get(ctx, a.apiClient())
+	return slices.DeleteFunc(all, func(s siteapi.Site) bool {
+		return a.name != "" && s.Name != a.name && !strings.EqualFold(s.Title, a.name)
+	}), err
 }
 
 func (a *siteCommandArgs) printSites(ctx context.Context) error {
@@ -163,7 +166,7 @@ func (a *siteCommandArgs) printSites(ctx context.Context) error {
 	})
 }
 
-func printPublished(w io.Writer, p api.PublishResult, undo bool) {
+func printPublished(w io.Writer, p siteapi.PublishResult, undo bool) {
 	size := fmt.Sprintf("%s, %s", pluralize(p.FileCount, "file"), status.FormatBytes(p.Bytes))
 	switch {
 	case p.Unchanged:
@@ -187,7 +190,7 @@ func printPublished(w io.Writer, p api.PublishResult, undo bool) {
 	}
 }
 
-func (a *siteCommandArgs) printAudienceAndURL(ctx context.Context, w io.Writer, s api.Site) {
+func (a *siteCommandArgs) printAudienceAndURL(ctx context.Context, w io.Writer, s siteapi.Site) {
 	fmt.Fprintf(w, "Visible to %s at %s\n", describeAudience(s.Audience), a.webBaseURL(ctx)+s.Path)
 	if s.Audience == "link" {
 		fmt.Fprintln(w, "Editors can find the link on the site's page in redhen.")

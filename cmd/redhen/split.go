@@ -8,13 +8,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/account"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/splits"
 )
 
 // splitCommand returns the command "redhen split" (alias "part"), with which keepers agree that the
 // named boxes leave the circle and keep the data that they store.
 func (a *app) splitCommand() *cobra.Command {
-	var p api.SplitRequest
+	var p splits.SplitRequest
 	var previewOnly, copyFirst, withdraw bool
 	cmd := &cobra.Command{
 		Use: "split BOX...", Aliases: []string{"part"}, Short: "Split boxes off from the circle, without erasing anything", Args: cobra.MinimumNArgs(1),
@@ -29,10 +29,10 @@ func (a *app) splitCommand() *cobra.Command {
 			p.LeavingBoxes, p.KeeperLogin = args, account.NormalizeLoginName(p.KeeperLogin)
 			switch ctx := cmd.Context(); {
 			case withdraw:
-				err := api.WithdrawSplit.Run(ctx, a.apiClient(), p)
+				err := splits.WithdrawSplit.Run(ctx, a.apiClient(), p)
 				return a.printSuccessIfOK(err, "Your signature was withdrawn. The circle stays together.")
 			case copyFirst:
-				err := api.CopyBeforeSplit.Run(ctx, a.apiClient(), p)
+				err := splits.CopyBeforeSplit.Run(ctx, a.apiClient(), p)
 				return a.printSuccessIfOK(err, "Copying files. Run the same command with --look to check whether both sides have everything.")
 			default:
 				return a.splitCircle(ctx, p, previewOnly)
@@ -48,8 +48,8 @@ func (a *app) splitCommand() *cobra.Command {
 	return cmd
 }
 
-func (a *app) splitCircle(ctx context.Context, p api.SplitRequest, previewOnly bool) error {
-	preview, err := api.PreviewSplit.Call(ctx, a.apiClient(), p)
+func (a *app) splitCircle(ctx context.Context, p splits.SplitRequest, previewOnly bool) error {
+	preview, err := splits.PreviewSplit.Call(ctx, a.apiClient(), p)
 	if err != nil {
 		return err
 	}
@@ -61,7 +61,7 @@ func (a *app) splitCircle(ctx context.Context, p api.SplitRequest, previewOnly b
 	if p.Password, err = a.readPasswordOf(p.KeeperLogin); err != nil {
 		return err
 	}
-	result, err := api.SignSplit.Call(ctx, a.apiClient(), p)
+	result, err := splits.SignSplit.Call(ctx, a.apiClient(), p)
 	switch {
 	case err != nil:
 		return err
@@ -78,7 +78,7 @@ func (a *app) splitCircle(ctx context.Context, p api.SplitRequest, previewOnly b
 // refoundCommand returns "redhen recreate", which starts a new circle with the data of a box that
 // has left its old one.
 func (a *app) refoundCommand() *cobra.Command {
-	var request api.RecreateCircleRequest
+	var request splits.RecreateCircleRequest
 	cmd := &cobra.Command{
 		Use: "recreate NAME", Aliases: []string{"refound"}, Short: "Create a new circle from the data of a box that was split off or declared stolen", Args: cobra.ExactArgs(1),
 		Annotations: stdinHelpAnnotation("the keeper's password"),
@@ -93,7 +93,7 @@ func (a *app) refoundCommand() *cobra.Command {
 			if request.Password, err = a.readPasswordOf(request.KeeperLogin); err != nil {
 				return err
 			}
-			got, err := api.RecreateCircle.Call(cmd.Context(), a.apiClient(), request)
+			got, err := splits.RecreateCircle.Call(cmd.Context(), a.apiClient(), request)
 			switch {
 			case err != nil:
 				return err

@@ -12,7 +12,9 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"redhen/appliance/feature/quotas"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/appliance/system/firstboot"
@@ -29,13 +31,13 @@ func (a *app) statusCommand() *cobra.Command {
 			"problems are listed in \"faults\". Before you switch off a house, check that \"deciding\" is as\n" +
 			"large as \"deciders\" for every space.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			r, err := api.GetStatus.Get(cmd.Context(), a.apiClient())
+			r, err := boxapi.GetStatus.Get(cmd.Context(), a.apiClient())
 			if err != nil {
 				return a.explainMissingStatusReport(cmd.Context(), err)
 			}
 			err = a.printResult(r, func(w io.Writer) {
 				printStatusReport(w, r)
-				if t, err := api.GetTraffic.Get(cmd.Context(), a.apiClient()); err == nil && t.CapBytes > 0 { // an older box has no cap
+				if t, err := quotas.GetTraffic.Get(cmd.Context(), a.apiClient()); err == nil && t.CapBytes > 0 { // an older box has no cap
 					printSection(w, "Traffic cap:", t.Message)
 				}
 			})
@@ -52,9 +54,9 @@ func (a *app) statusCommand() *cobra.Command {
 // explainMissingStatusReport returns an error that explains why the status request failed with
 // statusErr. For a box that is in no circle yet, the error describes the progress of the first-boot
 // setup that is configured on the SD card. With --json the function also prints the box's
-// [api.BoxInfo], including that of a box that is degraded (unable to run normally).
+// [boxapi.BoxInfo], including that of a box that is degraded (unable to run normally).
 func (a *app) explainMissingStatusReport(ctx context.Context, statusErr error) error {
-	box, err := api.GetBox.Get(ctx, a.apiClient())
+	box, err := boxapi.GetBox.Get(ctx, a.apiClient())
 	if err != nil || box.FirstBoot.IsZero() && box.DegradedReason.IsZero() {
 		return statusErr
 	}

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/term"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/systemlog"
 )
 
@@ -30,22 +31,22 @@ func (a *app) systemLogCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "syslog", Short: "Show a box's recent technical messages and kernel warnings", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return printResponse(cmd.Context(), a, api.GetSystemLog, api.None{}, func(w io.Writer, log systemlog.Snapshot) { io.WriteString(w, log.Text()) })
+			return printResponse(cmd.Context(), a, boxapi.GetSystemLog, api.None{}, func(w io.Writer, log systemlog.Snapshot) { io.WriteString(w, log.Text()) })
 		},
 	}
 	return a.withLoginFlag(cmd)
 }
 
 func (a *app) restartCommand() *cobra.Command {
-	return a.powerCommand("restart", api.PreviewRestart, api.Restart, "Restart a box", "The box is restarting.")
+	return a.powerCommand("restart", boxapi.PreviewRestart, boxapi.Restart, "Restart a box", "The box is restarting.")
 }
 
 func (a *app) shutdownCommand() *cobra.Command {
-	return a.powerCommand("shutdown", api.PreviewShutdown, api.ShutDown, "Turn off a box that runs from an image", "The box is shutting down. Wait a minute before you unplug it.")
+	return a.powerCommand("shutdown", boxapi.PreviewShutdown, boxapi.ShutDown, "Turn off a box that runs from an image", "The box is shutting down. Wait a minute before you unplug it.")
 }
 
 // powerCommand returns the command that performs an action after it has shown the consequences.
-func (a *app) powerCommand(use string, describe api.Op[api.None, api.PowerPreview], perform api.Op[api.None, api.None], short, done string) *cobra.Command {
+func (a *app) powerCommand(use string, describe api.Op[api.None, boxapi.PowerPreview], perform api.Op[api.None, api.None], short, done string) *cobra.Command {
 	var confirmed bool
 	cmd := &cobra.Command{
 		Use: use, Short: short, Args: cobra.NoArgs,

@@ -11,11 +11,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/account"
+	"redhen/appliance/feature/losthouse"
 	"redhen/appliance/frontend/api"
 )
 
 func (a *app) takeoverCommand() *cobra.Command {
-	var request api.TakeoverRequest
+	var request losthouse.TakeoverRequest
 	houseToKeep := ""
 	cmd := &cobra.Command{
 		Use: "takeover HOUSE...", Short: "Continue without permanently lost houses when too few are left for a majority",
@@ -58,10 +59,10 @@ func (a *app) takeoverCommand() *cobra.Command {
 				return err
 			}
 			if houseToKeep != "" {
-				err := api.ChooseSide.Run(cmd.Context(), a.apiClient(), api.ChooseSideRequest{HouseName: houseToKeep, KeeperLogin: request.KeeperLogin, Password: request.Password})
+				err := losthouse.ChooseSide.Run(cmd.Context(), a.apiClient(), losthouse.ChooseSideRequest{HouseName: houseToKeep, KeeperLogin: request.KeeperLogin, Password: request.Password})
 				return a.printSuccessIfOK(err, "The circle continues from the side of %s. The other side's writes are merged when the two sides connect. Check the progress with redhen status.", houseToKeep)
 			}
-			if err := api.TakeOver.Run(cmd.Context(), a.apiClient(), request); err != nil {
+			if err := losthouse.TakeOver.Run(cmd.Context(), a.apiClient(), request); err != nil {
 				return withInheritHint(err, !request.Inherit, "wrong-password", "not-keeper")
 			}
 			lost := cmp.Or(strings.Join(args, " and "), "the other boxes")
@@ -91,7 +92,7 @@ func (a *app) printTakeoverPreview(ctx context.Context, houses []string) error {
 	if len(houses) == 0 { // with --keep no house is declared lost, so there is nothing to preview
 		return nil
 	}
-	previews, err := api.PreviewTakeover.Call(ctx, a.apiClient(), api.TakeoverPreviewRequest{Houses: houses})
+	previews, err := losthouse.PreviewTakeover.Call(ctx, a.apiClient(), losthouse.TakeoverPreviewRequest{Houses: houses})
 	for _, b := range previews {
 		fmt.Fprintf(a.stderr, "%s\n%s\n", b.KnownFactsMessage, b.LossMessage)
 	}

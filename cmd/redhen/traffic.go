@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/quotas"
 	"redhen/appliance/i18n/userinput"
 )
 
@@ -28,16 +28,16 @@ func (a *app) trafficCommand() *cobra.Command {
 	return cmd
 }
 
-func (a *app) getOrSetTrafficCap(cmd *cobra.Command, args []string, resetDay int) (api.Traffic, error) {
+func (a *app) getOrSetTrafficCap(cmd *cobra.Command, args []string, resetDay int) (quotas.Traffic, error) {
 	switch {
 	case len(args) == 0 && resetDay != 0:
-		return api.Traffic{}, &usageError{errors.New("--reset-day requires a number of gigabytes")}
+		return quotas.Traffic{}, &usageError{errors.New("--reset-day requires a number of gigabytes")}
 	case len(args) == 0:
-		return api.GetTraffic.Get(cmd.Context(), a.apiClient())
+		return quotas.GetTraffic.Get(cmd.Context(), a.apiClient())
 	}
 	bytes, err := userinput.SizeArgument(args[0])
 	if err != nil && userinput.Normalize(args[0]) != "unlimited" {
-		return api.Traffic{}, &usageError{err}
+		return quotas.Traffic{}, &usageError{err}
 	}
-	return api.SetTrafficCap.Call(cmd.Context(), a.apiClient(), api.SetTrafficCapRequest{CapBytes: bytes, ResetDay: resetDay})
+	return quotas.SetTrafficCap.Call(cmd.Context(), a.apiClient(), quotas.SetTrafficCapRequest{CapBytes: bytes, ResetDay: resetDay})
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/images/disk/flash"
 	"redhen/images/update/releasenotes"
 )
@@ -26,7 +26,7 @@ func (a *app) updateCommand() *cobra.Command {
 			"unless updates are pinned or postponed. If its release was published on the web, the box also\n" +
 			"looks there for a newer one every day.",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			o := api.UpdateRequest{CheckNow: check, InstallLatest: latest}
+			o := boxapi.UpdateRequest{CheckNow: check, InstallLatest: latest}
 			if (check || latest) && len(args) == 1 {
 				return &usageError{errors.New("--check and --latest take no file or address")}
 			}
@@ -72,11 +72,11 @@ func (a *app) updateCommand() *cobra.Command {
 
 // requestUpdate sends the update request to the box. If the request is empty, it only fetches the
 // update status.
-func (a *app) requestUpdate(ctx context.Context, o api.UpdateRequest) (api.UpdateStatus, error) {
-	if o == (api.UpdateRequest{}) {
-		return api.GetUpdateStatus.Get(ctx, a.apiClient())
+func (a *app) requestUpdate(ctx context.Context, o boxapi.UpdateRequest) (boxapi.UpdateStatus, error) {
+	if o == (boxapi.UpdateRequest{}) {
+		return boxapi.GetUpdateStatus.Get(ctx, a.apiClient())
 	}
-	return api.RequestUpdate.Call(ctx, a.apiClient(), o)
+	return boxapi.RequestUpdate.Call(ctx, a.apiClient(), o)
 }
 
 func (a *app) uploadUpdateFile(ctx context.Context, path string) error {
@@ -85,14 +85,14 @@ func (a *app) uploadUpdateFile(ctx context.Context, path string) error {
 		return &usageError{fmt.Errorf("update: %w", err)}
 	}
 	defer f.Close()
-	message, err := a.apiClient().UploadUpdate(ctx, f)
+	message, err := boxapi.UploadUpdate(ctx, a.apiClient(), f)
 	if err != nil {
 		return err
 	}
 	return a.printSuccess("%s", strings.TrimSpace(message))
 }
 
-func printUpdateStatus(w io.Writer, u api.UpdateStatus, installed bool) {
+func printUpdateStatus(w io.Writer, u boxapi.UpdateStatus, installed bool) {
 	if installed {
 		fmt.Fprintln(w, "Update installed. The box is restarting and will roll back automatically if it is not healthy within five minutes.")
 		return
@@ -111,7 +111,7 @@ func printUpdateStatus(w io.Writer, u api.UpdateStatus, installed bool) {
 }
 
 // printUpdateChecks prints what the box knows about newer releases.
-func printUpdateChecks(w io.Writer, u api.UpdateStatus) {
+func printUpdateChecks(w io.Writer, u boxapi.UpdateStatus) {
 	if u.IsYearOld {
 		fmt.Fprintln(w, "This release is more than a year old.")
 	}

@@ -31,9 +31,9 @@ func (p *Pages) actions() []action {
 		{"on", "lock.offer", "lock.lead", "lock.continue", openSheet(p.Manager.EnsureRecoveryCode)},
 		{"code", "lock.code.show", "lock.code.show.text", "lock.continue", openSheet(func(context.Context) (string, error) { return p.Manager.RecoveryCode() })},
 		{"new-code", "lock.code.new", "lock.code.new.text", "lock.continue", openSheet(p.Manager.NewRecoveryCode)},
-		{"off", "lock.disable", "lock.disable.text", "lock.disable", callOperation(api.DisableLock, "lock.saved")},
-		{"mode", "lock.mode", "", "box.button", callOperation(api.SetLockMode, "lock.saved")},
-		{"approve", "lock.approve", "", "lock.approve", callOperation(api.ApproveUnlock, "lock.approve.done")},
+		{"off", "lock.disable", "lock.disable.text", "lock.disable", callOperation(DisableLock, "lock.saved")},
+		{"mode", "lock.mode", "", "box.button", callOperation(SetLockMode, "lock.saved")},
+		{"approve", "lock.approve", "", "lock.approve", callOperation(ApproveUnlock, "lock.approve.done")},
 		{"check", "lock.check", "lock.check.text", "lock.continue", func(q *page.Request, f *page.Form) error {
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(q.R.Context()), 3*time.Minute) // on a small board, the key slots outlast the commit timeout
 			defer cancel()
@@ -43,9 +43,9 @@ func (p *Pages) actions() []action {
 }
 
 // callOperation returns an action's run function that calls op.
-func callOperation(op api.Op[api.LockRequest, api.LockResult], doneKey string) func(*page.Request, *page.Form) error {
+func callOperation(op api.Op[LockRequest, LockResult], doneKey string) func(*page.Request, *page.Form) error {
 	return func(q *page.Request, f *page.Form) error {
-		return finish(q, doneKey, page.Run(q, op, api.LockRequest{BoxNameOrID: f.Get("box"), Mode: f.Get("mode")}))
+		return finish(q, doneKey, page.Run(q, op, LockRequest{BoxNameOrID: f.Get("box"), Mode: f.Get("mode")}))
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n/userinput"
@@ -115,7 +115,7 @@ func (p *Pages) renderGiftForm(q *page.Request, f *page.Form) error {
 
 // handleExtendGift gives a gift that has not joined another 30 days.
 func handleExtendGift(q *page.Request, f *page.Form) error {
-	switch err := page.Run(q, api.ExtendGift, api.TicketRequest{Ticket: f.Get("ticket")}); {
+	switch err := page.Run(q, ExtendGift, boxapi.TicketRequest{Ticket: f.Get("ticket")}); {
 	case q.IsUnconfirmed(err):
 		return q.RenderConfirmation(f, page.Confirmation{Title: q.Translate("gift.extend"), Text: q.Translate("admit.text"), Button: q.Translate("admit.button"), CancelURL: "/invite/gift"})
 	case errors.Is(err, pair.ErrNoOpenTicket): // the gift has joined or was cancelled, as the list shows
@@ -131,7 +131,7 @@ func handleExtendGift(q *page.Request, f *page.Form) error {
 // giftPackage holds everything that a keeper needs to give a preconfigured box to a friend,
 // including the settings for its SD card and a printable card for the friend.
 type giftPackage struct {
-	api.GiftResponse
+	GiftResponse
 	HouseName, Recipient, ExpiryDate string
 	PreApproved, IsPartner           bool
 	CreatedAt                        time.Time // by the monotonic clock
@@ -145,7 +145,7 @@ func (p *Pages) handleCreateGift(q *page.Request, f *page.Form) (err error) {
 	if !f.Require("invitee", "house") || f.Failed() {
 		return rerender(f)
 	}
-	in := api.GiftRequest{
+	in := GiftRequest{
 		HouseName: f.Get("house"), BoxName: cmp.Or(f.Get("box"), f.Get("house")), RecipientLogin: recipientLogin(f.Get("invitee")), RecipientName: f.Get("invitee"),
 		Language: q.Translator.Lang(), TimeZone: f.Get("zone"), AutoApprove: f.Get("waived") != "", IsPartner: f.Get("partner") != "", PartnerQuotaBytes: quota,
 	}
@@ -154,14 +154,14 @@ func (p *Pages) handleCreateGift(q *page.Request, f *page.Form) (err error) {
 		return rerender(f)
 	}
 	if f.Get("wifi") != "" {
-		in.WifiNetworks = []api.WifiNetwork{{SSID: f.Get("wifi"), Password: f.Get("wifi-password"), Country: f.Get("country")}}
+		in.WifiNetworks = []WifiNetwork{{SSID: f.Get("wifi"), Password: f.Get("wifi-password"), Country: f.Get("country")}}
 	}
 	if in.AutoApprove || in.IsPartner {
 		if err := q.Confirm(); err != nil {
 			return q.RenderFormError(f, err, rerender, "password")
 		}
 	}
-	prepared, err := page.Do(q, api.CreateGift, in)
+	prepared, err := page.Do(q, CreateGift, in)
 	switch {
 	case errors.Is(err, roster.ErrInvalidName), errors.Is(err, roster.ErrNameTaken):
 		_, f.FieldErrors["house"], _ = page.FormErrorMessage(q.Translator, err)

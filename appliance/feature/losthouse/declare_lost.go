@@ -3,7 +3,6 @@ package losthouse
 import (
 	"slices"
 
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
@@ -144,7 +143,7 @@ func (p *Pages) handleDeclareLost(q *page.Request, f *page.Form) error {
 		return rerender(f)
 	}
 	stolen := body.IsFormerMember || f.Get("fate") == "stolen" // a box that was not stolen is lost in another way, such as by fire or a defect
-	result, err := page.Do(q, api.DeclareLost, api.DeclareLostRequest{
+	result, err := page.Do(q, DeclareLost, DeclareLostRequest{
 		BoxNameOrID: body.LostBoxID, ReplacementBox: f.Get("replacement"), IsStolen: stolen, Password: f.Get("password"), TypedHouseName: f.Get("confirm"),
 	})
 	if err != nil {

@@ -3,7 +3,6 @@ package losthouse
 import (
 	"strings"
 
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 )
 
@@ -53,7 +52,7 @@ func (p *Pages) handleChooseSide(q *page.Request, f *page.Form) error {
 	if !f.Require("password") || len(f.FieldErrors) > 0 {
 		return rerender(f)
 	}
-	if err := page.Run(q, api.ChooseSide, api.ChooseSideRequest{HouseName: f.Get("house"), Password: f.Get("password")}); err != nil {
+	if err := page.Run(q, ChooseSide, ChooseSideRequest{HouseName: f.Get("house"), Password: f.Get("password")}); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
 	q.RedirectFlash("/circle", page.Flash{Text: q.Translate("sides.done", "house", f.Get("house")), Details: []string{q.Translate("sides.next")}})

@@ -10,7 +10,7 @@ import (
 
 	"redhen/appliance/circle"
 	"redhen/appliance/circle/rejoin"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
@@ -85,11 +85,11 @@ func (p *Pages) handleDecideRejoin(q *page.Request, f *page.Form) error {
 		q.RedirectFlash("/circle", q.JoinNoLongerPendingFlash(box))
 		return nil
 	}
-	name, op, key := waiting[i].BoxName, api.RejectBox, "returns.no"
+	name, op, key := waiting[i].BoxName, boxapi.RejectBox, "returns.no"
 	if f.Get("say") == "yes" {
-		op, key = api.ApproveBox, "returns.yes"
+		op, key = boxapi.ApproveBox, "returns.yes"
 	}
-	err := page.Run(q, op, api.PendingBoxRequest{Box: string(box)})
+	err := page.Run(q, op, boxapi.PendingBoxRequest{Box: string(box)})
 	if q.IsUnconfirmed(err) {
 		return q.ConfirmAdmission(f, name, "/circle/home")
 	}

@@ -1,7 +1,7 @@
 package losthouse
 
 import (
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/maintenance"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
@@ -40,7 +40,7 @@ func (p *Pages) handleDismissStranded(q *page.Request) error {
 	if !r.HasStrandedWritesOf(q.UserSession.LoginName) {
 		return p.handleStrandedPage(q)
 	}
-	if err := page.Run(q, api.DismissStrandedWrites, api.StrandedWritesRequest{Space: q.UserSession.LoginName}); err != nil {
+	if err := page.Run(q, maintenance.DismissStrandedWrites, maintenance.StrandedWritesRequest{Space: q.UserSession.LoginName}); err != nil {
 		return err
 	}
 	return q.RedirectWithMessage("/circle", q.Translate("stranded.done"))

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/provision/text/translit"
@@ -135,7 +134,7 @@ func (p *Pages) handleTakeover(q *page.Request, f *page.Form) error {
 	if err != nil {
 		return err
 	}
-	if err := page.Run(q, api.TakeOver, api.TakeoverRequest{LostHouses: houses, Password: f.Get("password")}); err != nil {
+	if err := page.Run(q, TakeOver, TakeoverRequest{LostHouses: houses, Password: f.Get("password")}); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
 	q.WaitUntilVisible(func(ctx context.Context) bool { // wait until the users' spaces have a quorum again, which happens a moment after the circle state has one

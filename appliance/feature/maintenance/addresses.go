@@ -1,18 +1,15 @@
 package maintenance
 
-import (
-	"redhen/appliance/frontend/api"
-	"redhen/appliance/frontend/page"
-)
+import "redhen/appliance/frontend/page"
 
 // addressesBody is the template data of the page on which a keeper enters the addresses of boxes.
 type addressesBody struct {
-	Port  int              // the port to forward to this box
-	Boxes []api.BoxAddress // this box first
+	Port  int          // the port to forward to this box
+	Boxes []BoxAddress // this box first
 }
 
 func (p *Pages) renderAddressesPage(q *page.Request, f *page.Form) error {
-	boxes, err := page.Get(q, api.ListAddresses)
+	boxes, err := page.Get(q, ListAddresses)
 	if err != nil {
 		return err
 	}
@@ -22,7 +19,7 @@ func (p *Pages) renderAddressesPage(q *page.Request, f *page.Form) error {
 
 func (p *Pages) handleSetAddress(q *page.Request, f *page.Form) error {
 	field := "address-" + f.Get("box")
-	done, err := page.Do(q, api.SetAddress, api.SetAddressRequest{Box: f.Get("box"), Address: f.Get(field)})
+	done, err := page.Do(q, SetAddress, SetAddressRequest{Box: f.Get("box"), Address: f.Get(field)})
 	if err != nil {
 		f.FieldErrors[field] = q.ErrorMessage(err)
 		return p.renderAddressesPage(q, f)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/facts"
 	"redhen/appliance/health/status"
@@ -33,7 +34,7 @@ type maintenanceBody struct {
 	OutdatedBoxFaults       []status.Fault // the boxes that keep the circle from using new features
 	DiscoveryStatus         status.DiscoveryStatus
 	Directories             bootconfig.Directories
-	DirectoryCheck          page.JobState[[]api.DirectoryCheck]
+	DirectoryCheck          page.JobState[[]DirectoryCheck]
 	CircleID                string // the circle's ID, which the keeper passes to "redhen relay --allow" on a rented server
 	RentedRelaysText        string // the relay servers outside the circle that are in use, one per line
 	IsRetiring              bool   // the box is leaving the circle
@@ -45,7 +46,7 @@ type maintenanceBody struct {
 // scrubProgress is the template data of the page section about scrubbing, in which the box reads
 // and verifies all its data.
 type scrubProgress struct {
-	page.JobState[api.ScrubProgress]
+	page.JobState[ScrubProgress]
 	LastResult string // result of the last scrub; empty if there was none
 	Percent    int
 	ErrorText  string // why the scrub failed
@@ -63,7 +64,7 @@ func (p *Pages) renderMaintenancePage(q *page.Request, f *page.Form, failedForm 
 	body := maintenanceBody{BoxNames: q.LocalBoxNames(), FailedForm: failedForm, RetireWarning: r.DescribeLeaveRisk(q.Translator), DiscoveryStatus: r.Discovery, CircleID: r.CircleID, RentedRelaysText: formatRentedRelays(p.ExternalPeerConfig.RentedRelays())}
 	body.Directories = p.ExternalPeerConfig.DirectorySettings()
 	body.DirectoryCheck, _ = p.directoryJob.Snapshot()
-	corrupt, err := page.Get(q, api.GetCorruptJournals)
+	corrupt, err := page.Get(q, GetCorruptJournals)
 	if err != nil {
 		return err
 	}
@@ -78,7 +79,7 @@ func (p *Pages) renderMaintenancePage(q *page.Request, f *page.Form, failedForm 
 		}
 	}
 	if p.Updater != nil {
-		u, err := page.Get(q, api.GetUpdateStatus)
+		u, err := page.Get(q, boxapi.GetUpdateStatus)
 		if err != nil {
 			return err
 		}
@@ -114,7 +115,7 @@ func (p *Pages) handleDiscardCorruptJournals(q *page.Request, f *page.Form) erro
 	if ok, err := confirmPassword(q, f, "unsent-password", rerender); !ok {
 		return err
 	}
-	if err := page.Run(q, api.DiscardCorruptJournals, api.None{}); err != nil {
+	if err := page.Run(q, DiscardCorruptJournals, api.None{}); err != nil {
 		return err
 	}
 	return q.RedirectWithMessage("/box/care", q.Translate("unsent.done", "box", q.LocalBoxNames().Box))
@@ -122,8 +123,8 @@ func (p *Pages) handleDiscardCorruptJournals(q *page.Request, f *page.Form) erro
 
 // handleStartScrub starts a scrub, which reads and verifies all data that the box stores.
 func (p *Pages) handleStartScrub(q *page.Request) error {
-	keepLast := func(last *api.ScrubProgress, line api.ScrubProgress) { *last = line }
-	if err := page.StartStream(q, api.Scrub, api.None{}, &p.scrubJob, api.ScrubProgress{}, keepLast); err != nil {
+	keepLast := func(last *ScrubProgress, line ScrubProgress) { *last = line }
+	if err := page.StartStream(q, Scrub, api.None{}, &p.scrubJob, ScrubProgress{}, keepLast); err != nil {
 		return err
 	}
 	q.Redirect("/box/care#check")
@@ -143,7 +144,7 @@ func (p *Pages) handleSetPublicDHT(q *page.Request, f *page.Form) error {
 	if on {
 		messageKey = "strangers.on"
 	}
-	if err := page.Run(q, api.SetPublicDHT, api.ToggleRequest{On: on}); err != nil {
+	if err := page.Run(q, SetPublicDHT, api.ToggleRequest{On: on}); err != nil {
 		return err
 	}
 	return q.RedirectWithMessage("/box/care", q.Translate(messageKey))
@@ -258,7 +259,7 @@ func (p *Pages) handleFetchUpdate(q *page.Request, f *page.Form) error {
 			return renderUpdateNotes(q, updateNotesBody{Preview: preview, URL: address})
 		}
 	}
-	u, err := api.RequestUpdate.Do(ctx, q.Operations, q.Caller(), api.UpdateRequest{FromURL: address})
+	u, err := boxapi.RequestUpdate.Do(ctx, q.Operations, q.Caller(), boxapi.UpdateRequest{FromURL: address})
 	if err != nil {
 		f.FieldErrors["update-from"] = q.ErrorMessage(err)
 		return p.renderMaintenancePage(q, f, "update-from")
@@ -278,7 +279,7 @@ func (p *Pages) handleSetUpdatePolicy(q *page.Request, f *page.Form) error {
 	} else if choice != "never" {
 		choice = "now"
 	}
-	if err := page.Run(q, api.RequestUpdate, api.UpdateRequest{PinRelease: new(choice == "never"), PostponeHours: &hours}); err != nil {
+	if err := page.Run(q, boxapi.RequestUpdate, boxapi.UpdateRequest{PinRelease: new(choice == "never"), PostponeHours: &hours}); err != nil {
 		return err
 	}
 	return q.RedirectWithMessage("/box/care", q.Translate("update.said."+choice, "box", q.LocalBoxNames().Box))
@@ -304,7 +305,7 @@ func updateFilePart(q *page.Request) (*multipart.Part, error) {
 
 // retireState is the state of the background job that takes the box out of its circle.
 type retireState struct {
-	api.RetireProgress
+	RetireProgress
 	HasProgress bool // the job has reported progress at least once
 }
 
@@ -361,8 +362,8 @@ func (p *Pages) handleStartRetire(q *page.Request, f *page.Form) error {
 	if !f.Require("box-name") {
 		return rerender(f)
 	}
-	keepLast := func(s *retireState, line api.RetireProgress) { *s = retireState{line, true} }
-	if err := page.StartStream(q, api.Retire, api.RetireRequest{TypedBoxName: f.Get("box-name")}, &p.retireJob, retireState{}, keepLast); err != nil {
+	keepLast := func(s *retireState, line RetireProgress) { *s = retireState{line, true} }
+	if err := page.StartStream(q, Retire, RetireRequest{TypedBoxName: f.Get("box-name")}, &p.retireJob, retireState{}, keepLast); err != nil {
 		return q.RenderFormError(f, err, rerender, "box-name", "password")
 	}
 	q.Redirect("/box/retire")
@@ -372,7 +373,7 @@ func (p *Pages) handleStartRetire(q *page.Request, f *page.Form) error {
 // handleCancelRetire cancels retiring, so that the box stays in the circle.
 func (p *Pages) handleCancelRetire(q *page.Request) error {
 	p.retireJob.Stop()
-	if err := page.Run(q, api.CancelRetire, api.None{}); err != nil {
+	if err := page.Run(q, CancelRetire, api.None{}); err != nil {
 		return err
 	}
 	return q.RedirectWithMessage("/box/care", q.Translate("retire.stays", "box", q.LocalBoxNames().Box))

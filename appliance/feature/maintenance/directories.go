@@ -11,8 +11,8 @@ import (
 // handleSetDirectories turns each public directory on or off.
 func (p *Pages) handleSetDirectories(q *page.Request, f *page.Form) error {
 	value := map[bool]string{true: bootconfig.SwitchOn, false: bootconfig.SwitchOff}
-	change := api.DirectorySettings{IPFS: value[f.Get("ipfs") == "yes"], Mainline: value[f.Get("mainline") == "yes"]}
-	if err := page.Run(q, api.ChangeDirectories, change); err != nil {
+	change := DirectorySettings{IPFS: value[f.Get("ipfs") == "yes"], Mainline: value[f.Get("mainline") == "yes"]}
+	if err := page.Run(q, ChangeDirectories, change); err != nil {
 		return err
 	}
 	return q.RedirectWithMessage("/box/care", q.Translate("directories.saved"))
@@ -21,9 +21,9 @@ func (p *Pages) handleSetDirectories(q *page.Request, f *page.Form) error {
 // handleCheckDirectories starts to store a test record in each directory and to read it back.
 func (p *Pages) handleCheckDirectories(q *page.Request) error {
 	by := q.Caller()
-	p.directoryJob.Start(q, nil, func(ctx context.Context, report func(func(*[]api.DirectoryCheck))) error {
-		checks, err := api.CheckDirectories.Do(ctx, q.Operations, by, api.None{})
-		report(func(results *[]api.DirectoryCheck) { *results = checks })
+	p.directoryJob.Start(q, nil, func(ctx context.Context, report func(func(*[]DirectoryCheck))) error {
+		checks, err := CheckDirectories.Do(ctx, q.Operations, by, api.None{})
+		report(func(results *[]DirectoryCheck) { *results = checks })
 		return err
 	})
 	q.Redirect("/box/care#strangers")

@@ -83,7 +83,7 @@ func (p *Pages) renderDiskPage(q *page.Request, f *page.Form, failedForm string)
 // handleStartDiskMove erases the disk whose name the user typed, and moves the box's data there.
 func (p *Pages) handleStartDiskMove(q *page.Request, f *page.Form) error {
 	return p.withConfirmedDisk(q, f, "disk", p.DataDiskSelector.CandidateDisks(), func(ctx context.Context, by api.Caller, device, typed string) error {
-		_, err := api.ChooseDataDisk.Do(ctx, q.Operations, by, api.ChooseDataDiskRequest{Device: device, TypedName: typed})
+		_, err := ChooseDataDisk.Do(ctx, q.Operations, by, ChooseDataDiskRequest{Device: device, TypedName: typed})
 		return err
 	})
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"redhen/appliance/feature/maintenance/drill"
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 )
@@ -14,8 +13,8 @@ import (
 type drillState struct {
 	HouseName  string
 	Stage      string
-	BoxResults []api.DrillBoxResult
-	Report     *api.DrillReport
+	BoxResults []DrillBoxResult
+	Report     *DrillReport
 }
 
 // StepIndex returns the step that the drill has reached: 0 while the selected house is being asked
@@ -34,7 +33,7 @@ func (d drillState) StepIndex() int {
 // simulates an outage.
 type drillBody struct {
 	CandidateHouses     []string // houses that can simulate an outage: all but this one
-	LastDrill           *api.DrillReport
+	LastDrill           *DrillReport
 	LastDrillTime       string
 	IsBoxKeeper         bool // the user is the keeper of this box
 	BoxConsentsToDrills bool
@@ -59,7 +58,7 @@ func (p *Pages) renderDrillPage(q *page.Request, f *page.Form) error {
 	}
 	body := drillBody{CandidateHouses: drillCandidates(r), IsBoxKeeper: q.IsKeeperOfThisBox(), BoxConsentsToDrills: p.consentsToDrills(), BoxName: q.LocalBoxNames().Box}
 	body.Progress, _ = p.currentDrillProgress(q)
-	if last, err := page.Get(q, api.GetDrillReport); err == nil && !body.Progress.Started {
+	if last, err := page.Get(q, GetDrillReport); err == nil && !body.Progress.Started {
 		body.LastDrill, body.LastDrillTime = &last, q.FormatTime(last.EndedAt)
 	}
 	return q.Render("drill", page.Page{Title: q.Translate("drill.title"), ActiveTab: "more", Form: f, Body: body, AutoUpdates: body.Progress.Running})
@@ -90,7 +89,7 @@ func (p *Pages) currentDrillProgress(q *page.Request) (progress drillProgress, c
 		progress.ResultText = q.ErrorMessage(progress.Err)
 	default:
 		report := progress.Progress.Report
-		if stored, _ := page.Get(q, api.GetDrillReport); stored.SignedReport == report.SignedReport {
+		if stored, _ := page.Get(q, GetDrillReport); stored.SignedReport == report.SignedReport {
 			report = &stored // in the language of this user, who may not have started the drill
 		}
 		progress.ResultText, progress.Passed = report.Message, report.Passed
@@ -103,8 +102,8 @@ func (p *Pages) handleStartDrill(q *page.Request, f *page.Form) error {
 	if !f.Require("house", "password") {
 		return p.renderDrillPage(q, f)
 	}
-	in := api.DrillRequest{HouseName: f.Get("house"), Password: f.Get("password")}
-	err := page.StartStream(q, api.RunDrill, in, &p.drillJob, drillState{HouseName: in.HouseName}, func(d *drillState, line api.DrillProgress) {
+	in := DrillRequest{HouseName: f.Get("house"), Password: f.Get("password")}
+	err := page.StartStream(q, RunDrill, in, &p.drillJob, drillState{HouseName: in.HouseName}, func(d *drillState, line DrillProgress) {
 		if d.Stage, d.Report = line.Stage, line.Report; line.BoxResult != nil {
 			d.BoxResults = append(slices.Clip(d.BoxResults), *line.BoxResult)
 		}
@@ -130,7 +129,7 @@ func (p *Pages) handleSetDrillConsent(q *page.Request, f *page.Form) error {
 	if consents {
 		messageKey = "drill.consent.yes"
 	}
-	if err := page.Run(q, api.SetDrillConsent, api.DrillConsentRequest{Consents: consents}); err != nil {
+	if err := page.Run(q, SetDrillConsent, DrillConsentRequest{Consents: consents}); err != nil {
 		return err
 	}
 	return q.RedirectWithMessage("/circle/drill", q.Translate(messageKey, "box", q.LocalBoxNames().Box))

@@ -89,12 +89,12 @@ type Pages struct {
 	ClaimGuard         page.ClaimGuard
 
 	drillJob      page.Job[drillState]
-	scrubJob      page.Job[api.ScrubProgress]
+	scrubJob      page.Job[ScrubProgress]
 	retireJob     page.Job[retireState]
 	diskFormatJob page.Job[string] // the job's progress value is the name of the disk
 
 	pendingRelease atomic.Pointer[layout.ReleaseInfo] // the release that the box is about to boot, or nil
-	directoryJob   page.Job[[]api.DirectoryCheck]
+	directoryJob   page.Job[[]DirectoryCheck]
 }
 
 // Routes returns the handlers and templates of the pages. Two of them need no login, because a box
@@ -155,7 +155,7 @@ func ifSupported(isSupported bool, fn page.Handler) page.Handler {
 // handleRecordBackupRestore records the keeper's statement that this box was restored from an old
 // backup.
 func (p *Pages) handleRecordBackupRestore(q *page.Request) error {
-	if err := page.Run(q, api.MarkRestored, api.None{}); err != nil {
+	if err := page.Run(q, MarkRestored, api.None{}); err != nil {
 		return err
 	}
 	return q.RedirectWithMessage("/box/care", q.Translate("restored.done"))

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io"
 
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/system/selftest"
 )
@@ -51,7 +50,7 @@ func (p *Pages) handleLiveSelfTest(q *page.Request) error {
 }
 
 func (p *Pages) handleStartSelfTest(q *page.Request, f *page.Form) error {
-	err := page.Run(q, api.StartSelfTest, api.SelfTestRequest{Full: f.Get("kind") == "full"})
+	err := page.Run(q, StartSelfTest, SelfTestRequest{Full: f.Get("kind") == "full"})
 	if err != nil && !errors.Is(err, selftest.ErrRunning) { // the page shows a test that is already running
 		return err
 	}

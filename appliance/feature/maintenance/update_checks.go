@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/url"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 )
@@ -16,11 +16,11 @@ const (
 
 // updateChecks is the template data of the page section about newer releases.
 type updateChecks struct {
-	api.UpdateStatus
+	boxapi.UpdateStatus
 	Host, CheckedOn string
 }
 
-func newUpdateChecks(q *page.Request, u api.UpdateStatus) updateChecks {
+func newUpdateChecks(q *page.Request, u boxapi.UpdateStatus) updateChecks {
 	c := updateChecks{UpdateStatus: u}
 	if index, err := url.Parse(u.IndexURL); err == nil {
 		c.Host = index.Host
@@ -39,7 +39,7 @@ func (p *Pages) updateCards(q *page.Request, r status.Report) (cards []page.Acti
 	for _, f := range r.Faults {
 		switch f.Code {
 		case status.CodeUpdateAvailable:
-			if u, err := page.Get(q, api.GetUpdateStatus); err == nil && u.AvailableRelease != "" {
+			if u, err := page.Get(q, boxapi.GetUpdateStatus); err == nil && u.AvailableRelease != "" {
 				cards = append(cards, availableUpdateCard(q, f, u))
 			}
 		case status.CodeReleaseOld:
@@ -53,7 +53,7 @@ func (p *Pages) updateCards(q *page.Request, r status.Report) (cards []page.Acti
 }
 
 // availableUpdateCard offers to install a release. If the release has notes, it leads to them.
-func availableUpdateCard(q *page.Request, f status.Fault, u api.UpdateStatus) page.ActionCard {
+func availableUpdateCard(q *page.Request, f status.Fault, u boxapi.UpdateStatus) page.ActionCard {
 	card := page.ActionCard{
 		Key:               "update " + u.AvailableRelease,
 		Heading:           f.Description,
@@ -72,7 +72,7 @@ func availableUpdateCard(q *page.Request, f status.Fault, u api.UpdateStatus) pa
 
 // handleCheckForUpdate reads the release index. The page then shows the result, also a failure.
 func (p *Pages) handleCheckForUpdate(q *page.Request) error {
-	if err := page.Run(q, api.RequestUpdate, api.UpdateRequest{CheckNow: true}); err != nil {
+	if err := page.Run(q, boxapi.RequestUpdate, boxapi.UpdateRequest{CheckNow: true}); err != nil {
 		return q.RedirectWithMessage("/box/care", q.ErrorMessage(err))
 	}
 	q.Redirect(updateSectionPath)
@@ -85,13 +85,13 @@ func (p *Pages) handleCheckForUpdate(q *page.Request) error {
 func (p *Pages) handleInstallLatest(q *page.Request) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(q.R.Context()), updateInstallTimeout)
 	defer cancel()
-	u, err := api.RequestUpdate.Do(ctx, q.Operations, q.Caller(), api.UpdateRequest{CheckNow: true})
+	u, err := boxapi.RequestUpdate.Do(ctx, q.Operations, q.Caller(), boxapi.UpdateRequest{CheckNow: true})
 	if err == nil && u.AvailableNotes != "" && q.R.URL.Query().Get("seen") != u.AvailableRelease {
 		q.Redirect(updateSectionPath)
 		return nil
 	}
 	if err == nil {
-		u, err = api.RequestUpdate.Do(ctx, q.Operations, q.Caller(), api.UpdateRequest{InstallLatest: true})
+		u, err = boxapi.RequestUpdate.Do(ctx, q.Operations, q.Caller(), boxapi.UpdateRequest{InstallLatest: true})
 	}
 	if err != nil {
 		f := q.NewForm()
@@ -104,14 +104,14 @@ func (p *Pages) handleInstallLatest(q *page.Request) error {
 // handleSetCheckPolicy stores the two settings of the daily check. Turning the check off also ends
 // unattended installation.
 func (p *Pages) handleSetCheckPolicy(q *page.Request, f *page.Form) error {
-	old, err := page.Get(q, api.GetUpdateStatus)
+	old, err := page.Get(q, boxapi.GetUpdateStatus)
 	if err != nil {
 		return err
 	}
 	isUnattended := f.Get("unattended") == "yes"
 	isDaily := f.Get("daily") == "yes" || isUnattended && !old.IsUnattended
 	isUnattended = isUnattended && isDaily
-	if err := page.Run(q, api.RequestUpdate, api.UpdateRequest{CheckDaily: &isDaily, Unattended: &isUnattended}); err != nil {
+	if err := page.Run(q, boxapi.RequestUpdate, boxapi.UpdateRequest{CheckDaily: &isDaily, Unattended: &isUnattended}); err != nil {
 		return err
 	}
 	return q.RedirectWithMessage("/box/care", q.Translate("update.saved"))

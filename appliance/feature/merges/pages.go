@@ -9,7 +9,6 @@ import (
 
 	"redhen/appliance/feature/backups/backupui"
 	"redhen/appliance/feature/merges/circlemerge"
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/provision/ident"
 	"redhen/provision/pair"
@@ -67,7 +66,7 @@ func renderPreview(q *page.Request, f *page.Form) error {
 		http.Redirect(q.W, q.R, backupui.AcceptPath, http.StatusTemporaryRedirect) // repeats the POST
 		return nil
 	}
-	preview, err := page.Do(q, api.PreviewMerge, api.MergeRequest{TicketText: f.Get("ticket")})
+	preview, err := page.Do(q, PreviewMerge, MergeRequest{TicketText: f.Get("ticket")})
 	if err != nil {
 		ticketForm := q.NewFormWithValues(map[string]string{"ticket": f.Get("ticket")})
 		return q.RenderFormError(ticketForm, err, func(f *page.Form) error { return renderMergeForm(q, f) }, "ticket")
@@ -79,7 +78,7 @@ func handleProposeMerge(q *page.Request, f *page.Form) error {
 	if !f.Require("ticket", "password") {
 		return renderPreview(q, f)
 	}
-	err := page.Run(q, api.SignMerge, api.MergeRequest{TicketText: f.Get("ticket"), Password: f.Get("password")})
+	err := page.Run(q, SignMerge, MergeRequest{TicketText: f.Get("ticket"), Password: f.Get("password")})
 	if h, ok := errors.AsType[*circlemerge.RefusedError](err); err == nil || ok && h.ReasonCode == circlemerge.ReasonAlreadyPending { // the form was submitted twice
 		q.Redirect(mergeProgressPath)
 		return nil
@@ -111,11 +110,11 @@ func (p *Pages) applicants(q *page.Request) (list []Applicant) {
 // merge into this circle.
 func handleDecideApplicant(q *page.Request, f *page.Form) error {
 	box, approve := ident.BoxID(f.Get("which")), f.Get("say") == "yes"
-	op := api.RejectMergeApplicant
+	op := RejectMergeApplicant
 	if approve {
-		op = api.ApproveMergeApplicant
+		op = ApproveMergeApplicant
 	}
-	switch err := page.Run(q, op, api.MergeApplicantRequest{Circle: string(box)}); {
+	switch err := page.Run(q, op, MergeApplicantRequest{Circle: string(box)}); {
 	case q.IsUnconfirmed(err):
 		return q.RenderConfirmation(f, page.Confirmation{Title: q.Translate("marry.suitor.yes"), Text: q.Translate("admit.merge"), Button: q.Translate("admit.button"), CancelURL: "/invite/box"})
 	case errors.Is(err, pair.ErrNoPendingJoin):

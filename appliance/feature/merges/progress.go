@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"redhen/appliance/feature/merges/circlemerge"
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
@@ -93,14 +92,14 @@ func (p *Pages) handleConsent(q *page.Request, f *page.Form) error {
 	if !f.Require("password") {
 		return rerender(f)
 	}
-	if err := page.Run(q, api.SignMerge, api.MergeRequest{TargetCircle: ident.CircleID(f.Get("into")), Password: f.Get("password")}); err != nil {
+	if err := page.Run(q, SignMerge, MergeRequest{TargetCircle: ident.CircleID(f.Get("into")), Password: f.Get("password")}); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
 	return q.RedirectWithMessage(mergeProgressPath, q.Translate("marry.agreed"))
 }
 
 func handleCancelMerge(q *page.Request) error {
-	if _, err := page.Get(q, api.CancelMerge); err != nil {
+	if _, err := page.Get(q, CancelMerge); err != nil {
 		q.RedirectFlash(mergeProgressPath, page.Flash{Text: q.ErrorMessage(err), IsError: true})
 	} else {
 		q.Redirect(mergeProgressPath)

@@ -7,7 +7,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n/userinput"
@@ -96,7 +96,7 @@ func (p *Pages) handleSaveQuotas(q *page.Request, f *page.Form) error {
 	if f.Failed() {
 		return p.renderQuotaPage(q, f)
 	}
-	if err := page.Run(q, api.SetQuota, api.SetQuotaRequest{UserLimits: limits}); err != nil {
+	if err := page.Run(q, boxapi.SetQuota, boxapi.SetQuotaRequest{UserLimits: limits}); err != nil {
 		return q.RenderFormError(f, err, func(f *page.Form) error { return p.renderQuotaPage(q, f) })
 	}
 	return q.RedirectWithMessage(quotaPagePath, q.Translate("box.done"))

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"strconv"
 
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/i18n/userinput"
 	"redhen/appliance/public/trafficcap"
@@ -17,7 +16,7 @@ const trafficPagePath = "/box/traffic"
 type trafficBody struct{ UsageText, CapGB, ResetDay string }
 
 func (p *Pages) renderTrafficPage(q *page.Request, f *page.Form) error {
-	u, err := page.Get(q, api.GetTraffic)
+	u, err := page.Get(q, GetTraffic)
 	if err != nil {
 		return err
 	}
@@ -41,7 +40,7 @@ func (p *Pages) handleSaveTrafficCap(q *page.Request, f *page.Form) error {
 	if f.Failed() {
 		return rerender(f)
 	}
-	if err := page.Run(q, api.SetTrafficCap, api.SetTrafficCapRequest{CapBytes: bytes, ResetDay: day}); err != nil {
+	if err := page.Run(q, SetTrafficCap, SetTrafficCapRequest{CapBytes: bytes, ResetDay: day}); err != nil {
 		return q.RenderFormError(f, err, rerender)
 	}
 	return q.RedirectWithMessage(trafficPagePath, q.Translate("traffic.done"))

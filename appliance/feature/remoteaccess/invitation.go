@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/public/domain"
 	"redhen/appliance/public/relay/relayapi"
@@ -61,7 +61,7 @@ func (p *Pages) renderInvitation(q *page.Request, f *page.Form) error {
 	if err != nil {
 		return q.RenderFormError(prompt, err, func(f *page.Form) error { return renderInvitationPrompt(q, f) })
 	}
-	status, err := page.Get(q, api.GetDomain)
+	status, err := page.Get(q, boxapi.GetDomain)
 	if err != nil {
 		return err
 	}
@@ -113,11 +113,11 @@ func (p *Pages) handleAcceptInvitation(q *page.Request, f *page.Form) error {
 	if !f.Require(required...) {
 		return rerender(f)
 	}
-	if err := page.Run(q, api.AcceptRelayInvitation, api.RelayInvitationRequest{Invitation: f.Get("invitation"), Label: label}); err != nil {
+	if err := page.Run(q, boxapi.AcceptRelayInvitation, boxapi.RelayInvitationRequest{Invitation: f.Get("invitation"), Label: label}); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
 	next := "/circle/name"
-	if status, err := page.Get(q, api.GetDomain); err == nil && status.Domain == "" && label == "" {
+	if status, err := page.Get(q, boxapi.GetDomain); err == nil && status.Domain == "" && label == "" {
 		next += "?way=" + p.freeNameMethod()
 	}
 	return q.RedirectWithMessage(next, q.Translate("remote.invitation.accepted"))

@@ -14,6 +14,7 @@ import (
 
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/public/domain"
 	"redhen/appliance/public/relay/relayapi"
@@ -89,7 +90,7 @@ const dnsProviderTimeout = time.Minute
 // domainBody is the template data of the domain name page.
 type domainBody struct {
 	page.BoxNames
-	api.DomainStatus
+	boxapi.DomainStatus
 	HouseSubdomains  []string // the houses' subdomains of the circle's domain
 	CertExpiryText   string   // expiry date of this box's certificate; empty if it has none
 	IsBoxKeeper      bool     // the user is the keeper of this box
@@ -136,7 +137,7 @@ func (p *Pages) renderDomainPage(q *page.Request, f *page.Form, method string) e
 // method is treated as no method.
 func (p *Pages) buildDomainBody(q *page.Request, method string) (domainBody, error) {
 	test, _ := p.routerTest.Snapshot() // read first, so that a finished test is shown with its own result
-	n, err := page.Get(q, api.GetDomain)
+	n, err := page.Get(q, boxapi.GetDomain)
 	if err != nil {
 		return domainBody{}, err
 	}
@@ -199,10 +200,10 @@ func (p *Pages) handleSetDomain(q *page.Request, f *page.Form) error {
 	if !f.Require(requiredFields(f.Get("way"))...) {
 		return rerender(f)
 	}
-	if err := page.Run(q, api.SetDomain, settingsFromForm(f)); err != nil {
+	if err := page.Run(q, boxapi.SetDomain, settingsFromForm(f)); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
-	n, err := page.Get(q, api.GetDomain)
+	n, err := page.Get(q, boxapi.GetDomain)
 	if err != nil {
 		return err
 	}
@@ -211,7 +212,7 @@ func (p *Pages) handleSetDomain(q *page.Request, f *page.Form) error {
 
 // handleSetHomeOnly turns remote access off or on, and keeps the name.
 func (p *Pages) handleSetHomeOnly(q *page.Request, f *page.Form) error {
-	if err := page.Run(q, api.SetHomeOnly, api.ToggleRequest{On: f.Get("home") != ""}); err != nil {
+	if err := page.Run(q, boxapi.SetHomeOnly, api.ToggleRequest{On: f.Get("home") != ""}); err != nil {
 		return q.RenderFormError(f, err, func(f *page.Form) error { return p.renderDomainPage(q, f, "scope") }, "password")
 	}
 	q.Redirect("/circle/name")
@@ -219,7 +220,7 @@ func (p *Pages) handleSetHomeOnly(q *page.Request, f *page.Form) error {
 }
 
 func (p *Pages) handleRemoveDomain(q *page.Request, f *page.Form) error {
-	if err := page.Run(q, api.RemoveDomain, api.None{}); err != nil {
+	if err := page.Run(q, boxapi.RemoveDomain, api.None{}); err != nil {
 		return q.RenderFormError(f, err, func(f *page.Form) error { return p.renderDomainPage(q, f, "forget") }, "password")
 	}
 	q.RedirectFlash("/circle/name", page.Flash{Text: q.Translate("name.forgotten"), Details: []string{q.Translate("name.forgotten.there")}})
@@ -228,11 +229,11 @@ func (p *Pages) handleRemoveDomain(q *page.Request, f *page.Form) error {
 
 // handleSetCTSearch turns the daily search for unknown certificates on or off, or selects its service.
 func (p *Pages) handleSetCTSearch(q *page.Request, f *page.Form) error {
-	in, doneKey := api.CTSearchRequest{CTSearch: f.Get("service")}, "name.search.on.done"
+	in, doneKey := boxapi.CTSearchRequest{CTSearch: f.Get("service")}, "name.search.on.done"
 	if f.Get("search") == "" || strings.EqualFold(in.CTSearch, domain.CTSearchOff) {
 		in.CTSearch, doneKey = domain.CTSearchOff, "name.search.off.done"
 	}
-	if err := page.Run(q, api.SetCTSearch, in); err != nil {
+	if err := page.Run(q, boxapi.SetCTSearch, in); err != nil {
 		return q.RenderFormError(f, err, func(f *page.Form) error { return p.renderDomainPage(q, f, "search") }, "password")
 	}
 	return q.RedirectWithMessage("/circle/name", q.Translate(doneKey))
@@ -242,7 +243,7 @@ func (p *Pages) handleSetCTSearch(q *page.Request, f *page.Form) error {
 // forwards them to another box.
 func handleSetServesVisitors(q *page.Request, f *page.Form) error {
 	on := f.Get("serve") == "yes"
-	if err := page.Run(q, api.SetServeVisitors, api.ToggleRequest{On: on}); err != nil {
+	if err := page.Run(q, boxapi.SetServeVisitors, api.ToggleRequest{On: on}); err != nil {
 		return err
 	}
 	messageKey := map[bool]string{true: "name.serves.on", false: "name.serves.off"}[on]

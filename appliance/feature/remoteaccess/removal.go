@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/public/domain"
 )
@@ -15,22 +16,22 @@ type removalBody struct {
 	Name          string
 	Heading, Text string
 	FormPath      string
-	Apps          []api.ConnectedApp // the apps that will be logged out
+	Apps          []boxapi.ConnectedApp // the apps that will be logged out
 }
 
 // handleEndFormerName shows and submits the form that ends a former name.
 func handleEndFormerName(q *page.Request, f *page.Form) error {
-	status, err := page.Get(q, api.GetDomain)
+	status, err := page.Get(q, boxapi.GetDomain)
 	if err != nil {
 		return err
 	}
 	name := q.R.FormValue("name")
-	i := slices.IndexFunc(status.FormerNames, func(n api.FormerName) bool { return n.Name == name })
+	i := slices.IndexFunc(status.FormerNames, func(n boxapi.FormerName) bool { return n.Name == name })
 	if i < 0 {
 		q.Redirect("/circle/name")
 		return nil
 	}
-	return confirmRemoval(q, f, api.RemoveFormerName, removalBody{
+	return confirmRemoval(q, f, boxapi.RemoveFormerName, removalBody{
 		Name: name, Heading: q.Translate("remote.former.end"), Text: q.Translate("remote.former.end.text", "name", name),
 		FormPath: "/circle/name/former/end", Apps: status.FormerNames[i].Apps,
 	})
@@ -38,7 +39,7 @@ func handleEndFormerName(q *page.Request, f *page.Form) error {
 
 // handleLeaveRelay shows and submits the form with which the circle stops using a relay.
 func handleLeaveRelay(q *page.Request, f *page.Form) error {
-	status, err := page.Get(q, api.GetDomain)
+	status, err := page.Get(q, boxapi.GetDomain)
 	if err != nil {
 		return err
 	}
@@ -47,7 +48,7 @@ func handleLeaveRelay(q *page.Request, f *page.Form) error {
 		q.Redirect("/circle/name")
 		return nil
 	}
-	return confirmRemoval(q, f, api.LeaveRelay, removalBody{
+	return confirmRemoval(q, f, boxapi.LeaveRelay, removalBody{
 		Name: name, Heading: q.Translate("remote.relay.leave"), Text: q.Translate("remote.relay.leave.text", "name", name),
 		FormPath: "/circle/name/relay/leave",
 	})
@@ -55,14 +56,14 @@ func handleLeaveRelay(q *page.Request, f *page.Form) error {
 
 // confirmRemoval asks for the keeper's password, and runs remove for b.Name once it has been
 // submitted.
-func confirmRemoval(q *page.Request, f *page.Form, remove api.Op[api.NameRequest, api.None], b removalBody) error {
+func confirmRemoval(q *page.Request, f *page.Form, remove api.Op[boxapi.NameRequest, api.None], b removalBody) error {
 	render := func(f *page.Form) error {
 		return q.Render("name-removal", page.Page{Title: b.Heading, ActiveTab: "more", Form: f, Body: b})
 	}
 	if q.R.Method != http.MethodPost {
 		return render(f)
 	}
-	if err := page.Run(q, remove, api.NameRequest{Name: b.Name}); err != nil {
+	if err := page.Run(q, remove, boxapi.NameRequest{Name: b.Name}); err != nil {
 		return q.RenderFormError(f, err, render, "password")
 	}
 	return q.RedirectWithMessage("/circle/name", q.Translate("remote.removed", "name", b.Name))

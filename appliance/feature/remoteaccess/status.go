@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/reachability"
 	"redhen/provision/pair/qr"
@@ -31,7 +32,7 @@ type relayView struct {
 	CanLeave        bool // none of the circle's names is in the relay's zone
 }
 
-func buildReachabilityView(q *page.Request, n api.DomainStatus, isTesting bool) (reachabilityView, error) {
+func buildReachabilityView(q *page.Request, n boxapi.DomainStatus, isTesting bool) (reachabilityView, error) {
 	v := reachabilityView{
 		IsTesting: isTesting,
 		Summary:   reachability.Summary(q.Translator, n.Reachability, n.Works),
@@ -48,10 +49,10 @@ func buildReachabilityView(q *page.Request, n api.DomainStatus, isTesting bool) 
 	return v, err
 }
 
-func buildRelayViews(q *page.Request, n api.DomainStatus) (views []relayView) {
+func buildRelayViews(q *page.Request, n boxapi.DomainStatus) (views []relayView) {
 	for _, r := range n.Relays {
 		isInZone := func(name string) bool { return r.Zone != "" && strings.HasSuffix(page.NormalizeHost(name), "."+r.Zone) }
-		isNeeded := isInZone(n.Domain) || slices.ContainsFunc(n.FormerNames, func(f api.FormerName) bool { return isInZone(f.Name) })
+		isNeeded := isInZone(n.Domain) || slices.ContainsFunc(n.FormerNames, func(f boxapi.FormerName) bool { return isInZone(f.Name) })
 		views = append(views, relayView{r.Name, reachability.RelayUsage(q.Translator, r), r.IsNearLimit(), !isNeeded})
 	}
 	return views
@@ -63,7 +64,7 @@ func (p *Pages) handleTestRouters(q *page.Request) error {
 	background := *q
 	p.routerTest.Start(q, struct{}{}, func(ctx context.Context, _ func(func(*struct{}))) error {
 		background.R = background.R.WithContext(ctx)
-		return page.Run(&background, api.TestRouters, api.None{})
+		return page.Run(&background, boxapi.TestRouters, api.None{})
 	})
 	q.Redirect("/circle/name")
 	return nil

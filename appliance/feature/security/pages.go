@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"redhen/appliance/account/audit"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
@@ -125,7 +125,7 @@ func (p *Pages) handleRevoke(q *page.Request, f *page.Form) error {
 	case all[i].Kind == audit.Passkey:
 		err = p.RemovePasskey(q.R.Context(), q.UserSession.Account, all[i].PasskeyID)
 	default:
-		err = page.Run(q, api.RemoveAppPassword, api.RemoveAppPasswordRequest{ID: all[i].ID})
+		err = page.Run(q, boxapi.RemoveAppPassword, boxapi.RemoveAppPasswordRequest{ID: all[i].ID})
 	}
 	flash := page.Flash{Text: q.Translate("audit.revoked")}
 	if err != nil {

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"redhen/appliance/feature/splits/circlesplit"
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
@@ -118,7 +117,7 @@ func (p *Pages) handleCreateCircle(q *page.Request, f *page.Form, exclusion *cir
 	ctx, cancel := context.WithTimeout(q.R.Context(), newCircleTimeout)
 	defer cancel()
 	q.R = q.R.WithContext(ctx)
-	result, err := page.Do(q, api.RecreateCircle, api.RecreateCircleRequest{Name: f.Get("circle"), Password: f.Get("password"), ExcludeOtherBoxes: true, KeptBoxes: companions})
+	result, err := page.Do(q, RecreateCircle, RecreateCircleRequest{Name: f.Get("circle"), Password: f.Get("password"), ExcludeOtherBoxes: true, KeptBoxes: companions})
 	switch {
 	case errors.Is(err, roster.ErrInvalidName):
 		_, f.FieldErrors["circle"], _ = page.FormErrorMessage(q.Translator, err)

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"redhen/appliance/feature/splits/circlesplit"
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
@@ -139,7 +138,7 @@ func (p *Pages) handleSignSplit(q *page.Request, f *page.Form, o circlesplit.Pre
 	if !f.Require("password") {
 		return p.renderSplitPreview(q, f)
 	}
-	result, err := page.Do(q, api.SignSplit, api.SplitRequest{LeavingBoxes: q.R.Form["box"], Password: f.Get("password"), AllowOneSidedFiles: f.Get("anyway") != ""})
+	result, err := page.Do(q, SignSplit, SplitRequest{LeavingBoxes: q.R.Form["box"], Password: f.Get("password"), AllowOneSidedFiles: f.Get("anyway") != ""})
 	switch {
 	case err != nil:
 		return err
@@ -162,7 +161,7 @@ func handleCopyOneSidedData(q *page.Request, _ *page.Form, o circlesplit.Preview
 	for _, id := range q.R.Form["person"] {
 		users = append(users, ident.AccountID(id))
 	}
-	err := page.Run(q, api.CopyBeforeSplit, api.SplitRequest{LeavingBoxes: q.R.Form["box"], Owners: users})
+	err := page.Run(q, CopyBeforeSplit, SplitRequest{LeavingBoxes: q.R.Form["box"], Owners: users})
 	if err == nil {
 		q.Redirect(splitPreviewPath(o))
 	}
@@ -170,7 +169,7 @@ func handleCopyOneSidedData(q *page.Request, _ *page.Form, o circlesplit.Preview
 }
 
 func handleWithdrawSignature(q *page.Request, _ *page.Form, _ circlesplit.Preview) error {
-	err := page.Run(q, api.WithdrawSplit, api.SplitRequest{LeavingBoxes: q.R.Form["box"]})
+	err := page.Run(q, WithdrawSplit, SplitRequest{LeavingBoxes: q.R.Form["box"]})
 	if err == nil {
 		q.RedirectFlash("/circle", page.Flash{Text: q.Translate("part.withdrawn")})
 	}

@@ -1,7 +1,7 @@
-// Package api declares the administrative operations of a box, and implements their Go client. A
-// declaration names the route, the request, the response and who may call the operation. Package ops
-// implements the operations for both commands and pages, and package apiserver serves them as JSON
-// over HTTP.
+// Package api has the types with which administrative operations are declared, and their Go client.
+// A declaration names the route, the request, the response and who may call the operation. Package
+// boxapi declares the operations of every box, and each feature declares its own. Package ops runs
+// them for both commands and pages, and package apiserver serves them as JSON over HTTP.
 //
 // Anyone who can open the Unix socket in the box's state directory is treated as the machine's
 // administrator and needs no login. Over the network, an account may do what its pages allow.

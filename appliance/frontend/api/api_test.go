@@ -10,7 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"redhen/appliance/feature/files/fileapi"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 )
 
 // assertAPIError checks that err is an API error with the given code and a complete sentence as its
@@ -25,12 +27,12 @@ func assertAPIError(t *testing.T, what string, err error, code string) {
 
 func TestClient_ReportsBoxNotRunning(t *testing.T) {
 	for _, dir := range []string{t.TempDir(), filepath.Join(t.TempDir(), "missing"), filepath.Join(t.TempDir(), strings.Repeat("long", 40), "missing")} {
-		_, err := api.GetBox.Get(t.Context(), api.NewClient(dir))
+		_, err := boxapi.GetBox.Get(t.Context(), api.NewClient(dir))
 		assertAPIError(t, "box", err, api.CodeBoxNotRunning)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := api.GetBox.Get(ctx, api.NewClient(t.TempDir())); !errors.Is(err, context.Canceled) {
+	if _, err := boxapi.GetBox.Get(ctx, api.NewClient(t.TempDir())); !errors.Is(err, context.Canceled) {
 		t.Errorf("broken off: %v", err)
 	}
 }
@@ -48,7 +50,7 @@ func TestListen_LongDirectoryPath(t *testing.T) {
 		}
 		srv := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, `{"name":"hen"}`) })}
 		go srv.Serve(l)
-		if b, err := api.GetBox.Get(t.Context(), api.NewClient(dir)); err != nil || b.Name != "hen" {
+		if b, err := boxapi.GetBox.Get(t.Context(), api.NewClient(dir)); err != nil || b.Name != "hen" {
 			t.Errorf("box below a long path: %+v, %v", b, err)
 		}
 		srv.Close()
@@ -79,14 +81,14 @@ func TestClient_DetectsInterruptedResponse(t *testing.T) {
 	go srv.Serve(l)
 	defer srv.Close()
 	c := api.NewClient(dir)
-	_, err = api.GetBox.Get(t.Context(), c)
+	_, err = boxapi.GetBox.Get(t.Context(), c)
 	assertAPIError(t, "box", err, api.CodeInterrupted)
 	var steps int
-	assertAPIError(t, "join", api.JoinCircle.Run(t.Context(), c, api.JoinRequest{}, func(api.JoinProgress) { steps++ }), api.CodeInterrupted)
+	assertAPIError(t, "join", boxapi.JoinCircle.Run(t.Context(), c, boxapi.JoinRequest{}, func(boxapi.JoinProgress) { steps++ }), api.CodeInterrupted)
 	if steps != 1 {
 		t.Errorf("%d steps before the end, want 1", steps)
 	}
-	assertAPIError(t, "file", api.SpaceTree(c, "anna").Download(t.Context(), "/x", false, io.Discard), api.CodeFileError)
-	_, err = api.GetStatus.Get(t.Context(), c)
+	assertAPIError(t, "file", fileapi.SpaceTree(c, "anna").Download(t.Context(), "/x", false, io.Discard), api.CodeFileError)
+	_, err = boxapi.GetStatus.Get(t.Context(), c)
 	assertAPIError(t, "nonsense", err, api.CodeInternal)
 }

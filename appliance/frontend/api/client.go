@@ -53,9 +53,15 @@ func (c *Client) send(ctx context.Context, op Declaration, in any) (*http.Respon
 		return nil, fmt.Errorf("send request to the box: %w", err)
 	}
 	defer release() // the box has read all of an upload that it needs before it responds
+	return c.Send(req)
+}
+
+// Send sends a request that the caller has built, and returns the response, whatever its status.
+// The caller must close the response body.
+func (c *Client) Send(req *http.Request) (*http.Response, error) {
 	resp, err := c.httpClient.Do(req)
 	if err != nil {
-		return nil, c.connectionError(ctx, err)
+		return nil, c.connectionError(req.Context(), err)
 	}
 	return resp, nil
 }

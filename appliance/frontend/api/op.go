@@ -121,9 +121,9 @@ type StreamOp[In any, Line ProgressLine] Declaration
 
 // ProgressLine is one line of the response of a [StreamOp].
 type ProgressLine interface {
-	// finalStatus reports whether the line is the last of a successful stream, and returns the error
+	// FinalStatus reports whether the line is the last of a successful stream, and returns the error
 	// that the line carries, if any.
-	finalStatus() (bool, *Error)
+	FinalStatus() (bool, *Error)
 }
 
 // Job is the work of a [StreamOp] whose request was accepted. It returns the last line.
@@ -151,7 +151,7 @@ func (op StreamOp[In, Line]) Call(ctx context.Context, c *Client, in In, onProgr
 		if err := lines.Decode(&line); err != nil {
 			return last, c.connectionError(ctx, err)
 		}
-		switch done, apiErr := line.finalStatus(); {
+		switch done, apiErr := line.FinalStatus(); {
 		case apiErr != nil:
 			return last, apiErr
 		case done:

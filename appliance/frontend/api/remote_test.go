@@ -14,6 +14,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"redhen/provision/testtier/testkit"
 )
 
 var addressCases = map[string]string{
@@ -76,6 +78,34 @@ func FuzzParseAddress(f *testing.F) {
 			t.Errorf("%q: %+v", text, a)
 		}
 	})
+}
+
+// The tests declare one operation of each kind.
+var (
+	testAction   = Op[None, None]{Route: "POST /v1/restart", Access: BoxKeeper}
+	testStream   = StreamOp[None, testProgress]{Route: "POST /v1/scrub", Access: BoxKeeper}
+	testDownload = RawOp[None]{Route: "GET /v1/file", Access: User}
+	testUpload   = RawOp[testFile]{Route: "PUT /v1/update", Access: BoxKeeper}
+)
+
+type testFile struct{ Upload }
+
+type testProgress struct {
+	Done  bool   `json:"done"`
+	Error *Error `json:"error"`
+}
+
+func (p testProgress) FinalStatus() (bool, *Error) { return p.Done, p.Error }
+
+// wantBody checks that an operation succeeds with the given response.
+func wantBody[In any](t *testing.T, op RawOp[In], c *Client, in In, want string) {
+	t.Helper()
+	body, err := op.OpenBody(t.Context(), c, in)
+	testkit.Must(t, err)
+	defer body.Close()
+	if got, err := io.ReadAll(body); err != nil || string(got) != want {
+		t.Fatalf("got %q, %v; want %q", got, err, want)
+	}
 }
 
 // fakeBox is a server on the loopback interface that counts its connections.
@@ -141,8 +171,8 @@ func TestRemoteClient_ExplainsFailures(t *testing.T) {
 		{"may or may not have taken effect", func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }},
 	} {
 		client := startFakeBox(t, (*httptest.Server).Start, c.handler).client()
-		wantMessage(t, Restart.Run(t.Context(), client, None{}), c.want)
-		wantMessage(t, Scrub.Run(t.Context(), client, None{}, func(ScrubProgress) {}), c.want)
+		wantMessage(t, testAction.Run(t.Context(), client, None{}), c.want)
+		wantMessage(t, testStream.Run(t.Context(), client, None{}, func(testProgress) {}), c.want)
 	}
 	if other.connections.Load() > 0 {
 		t.Error("the client followed a redirect to another server")
@@ -153,7 +183,7 @@ func TestRemoteClient_SendsNoPlaintextToTheInternet(t *testing.T) {
 	box := startFakeBox(t, (*httptest.Server).Start, respond(200, "application/json", "{}"))
 	client := box.client()
 	client.remote.isInternet = netip.Addr.IsLoopback
-	wantMessage(t, Restart.Run(t.Context(), client, None{}), "outside your home network")
+	wantMessage(t, testAction.Run(t.Context(), client, None{}), "outside your home network")
 	if box.connections.Load() > 0 {
 		t.Error("the client connected")
 	}
@@ -171,7 +201,7 @@ func TestRemoteClient_VerifiesCertificateAndReusesConnection(t *testing.T) {
 	})
 	client := box.client()
 	client.remote.isInternet = netip.Addr.IsLoopback
-	if wantMessage(t, Restart.Run(t.Context(), client, None{}), "certificate is not valid"); requests.Load() > 0 {
+	if wantMessage(t, testAction.Run(t.Context(), client, None{}), "certificate is not valid"); requests.Load() > 0 {
 		t.Error("the password was sent")
 	}
 	client = box.client() // the first client's goroutines may still read its settings
@@ -179,10 +209,8 @@ func TestRemoteClient_VerifiesCertificateAndReusesConnection(t *testing.T) {
 	client.remote.tlsConfig = box.Client().Transport.(*http.Transport).TLSClientConfig
 	client.remote.pool.MaxConnsPerHost = 1 // a request must not overtake the return of the connection
 	for range 3 {
-		var file strings.Builder
-		if err := errors.Join(ListSpaces.Run(t.Context(), client, None{}), SpaceTree(client, "anna").Download(t.Context(), "/a.html", false, &file)); err != nil || file.String() != "<p>Hens" {
-			t.Fatalf("%q, %v", &file, err)
-		}
+		testkit.Must(t, testAction.Run(t.Context(), client, None{}))
+		wantBody(t, testDownload, client, None{}, "<p>Hens")
 	}
 	if n := box.connections.Load(); n != 2 {
 		t.Errorf("%d connections, want the refused one and one more", n)
@@ -191,7 +219,7 @@ func TestRemoteClient_VerifiesCertificateAndReusesConnection(t *testing.T) {
 
 func TestRemoteClient_SendsUploadOnlyAfterTheLogin(t *testing.T) {
 	refused := strings.NewReader("release")
-	_, err := InstallUpdate.Open(t.Context(), startFakeBox(t, (*httptest.Server).Start, respond(401, "text/plain", "")).client(), UpdateFile{Upload{refused, refused.Size()}})
+	_, err := testUpload.Open(t.Context(), startFakeBox(t, (*httptest.Server).Start, respond(401, "text/plain", "")).client(), testFile{Upload{refused, refused.Size()}})
 	if wantMessage(t, err, "did not accept the password"); refused.Len() == 0 {
 		t.Error("the file was sent in vain")
 	}
@@ -199,9 +227,7 @@ func TestRemoteClient_SendsUploadOnlyAfterTheLogin(t *testing.T) {
 		file, _ := io.ReadAll(r.Body)
 		fmt.Fprintf(w, "Installed the %s.", file)
 	})
-	if text, err := box.client().UploadUpdate(t.Context(), strings.NewReader("release")); text != "Installed the release." {
-		t.Errorf("%q, %v", text, err)
-	}
+	wantBody(t, testUpload, box.client(), testFile{Upload{Content: strings.NewReader("release")}}, "Installed the release.")
 }
 
 func TestRemoteClient_FindsLocalNameWithoutTheSystem(t *testing.T) {
@@ -213,7 +239,7 @@ func TestRemoteClient_FindsLocalNameWithoutTheSystem(t *testing.T) {
 		client.remote.lookupMDNS = func(_ context.Context, label string) ([]netip.Addr, error) {
 			return map[string][]netip.Addr{"mill": {netip.MustParseAddrPort(box.Listener.Addr().String()).Addr()}}[label], nil
 		}
-		if err := Restart.Run(t.Context(), client, None{}); !isFound {
+		if err := testAction.Run(t.Context(), client, None{}); !isFound {
 			wantMessage(t, err, "Check the address")
 		} else if err != nil {
 			t.Error(err)

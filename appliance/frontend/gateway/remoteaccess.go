@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"redhen/appliance/circle"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/i18n"
 	"redhen/appliance/public/domain"
 	"redhen/appliance/public/relay/relayapi"
@@ -86,7 +86,7 @@ func (g *Gateway) InspectRelay(ctx context.Context, inv relayapi.Invitation) (re
 
 // AcceptRelayInvitation has a relay admit the circle. If r has a label, that name in the relay's
 // zone becomes the circle's public name. A name that was for home only gets remote access.
-func (g *Gateway) AcceptRelayInvitation(ctx context.Context, r api.RelayInvitationRequest) error {
+func (g *Gateway) AcceptRelayInvitation(ctx context.Context, r boxapi.RelayInvitationRequest) error {
 	if !g.cfg.Circle.IsClaimed() {
 		return circle.ErrNoCircle
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/facts"
 	"redhen/appliance/public/certs"
 	"redhen/appliance/public/domain"
@@ -31,12 +31,12 @@ func (g *Gateway) PublicNameStatus() *facts.PublicName {
 }
 
 // PublicName returns the settings and the state of the public name, without any secrets.
-func (g *Gateway) PublicName() (n api.DomainStatus, err error) {
+func (g *Gateway) PublicName() (n boxapi.DomainStatus, err error) {
 	s, ok, err := g.DomainManager.Settings()
 	if err != nil || !ok {
-		return api.DomainStatus{Reachability: g.DomainManager.Reachability(), Relays: g.DomainManager.Relays(), LacksHomeHTTPS: g.cfg.IsBehindProxy}, err
+		return boxapi.DomainStatus{Reachability: g.DomainManager.Reachability(), Relays: g.DomainManager.Relays(), LacksHomeHTTPS: g.cfg.IsBehindProxy}, err
 	}
-	n = api.DomainStatus{
+	n = boxapi.DomainStatus{
 		Domain: s.Domain, DNSProvider: s.DNSProvider, DNSZone: s.Zone, DNSServer: s.NameServer, TSIGKeyName: s.TSIGKeyName, ACMEContactEmail: s.ACMEContactEmail, CertAuthority: s.ACMEDirectoryURL,
 		HostNames: g.DomainManager.PrimaryHostNames(), ServesVisitors: isServingVisitors(g.cfg.Dir), HasPublicListener: g.proxy != nil,
 		ProblemCode: string(g.DomainManager.ReportForKeepers().Problem), HomeOnly: s.HomeOnly,
@@ -93,15 +93,15 @@ func (g *Gateway) workingURL(current domain.Settings) string {
 	return base
 }
 
-func (g *Gateway) describeFormerNames(s domain.Settings) (names []api.FormerName, err error) {
+func (g *Gateway) describeFormerNames(s domain.Settings) (names []boxapi.FormerName, err error) {
 	for _, former := range s.Former {
 		apps, err := g.AppsAtFormerName(former)
 		if err != nil {
 			return nil, err
 		}
-		name := api.FormerName{Name: former.HostPort()}
+		name := boxapi.FormerName{Name: former.HostPort()}
 		for _, app := range apps {
-			name.Apps = append(name.Apps, api.ConnectedApp{Name: app.AppName, LoginName: app.LoginName})
+			name.Apps = append(name.Apps, boxapi.ConnectedApp{Name: app.AppName, LoginName: app.LoginName})
 		}
 		names = append(names, name)
 	}

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
@@ -53,7 +53,7 @@ const panelRefreshInterval = 10 * time.Second
 
 // State is what the screen needs to know about a box.
 type State struct {
-	BoxInfo       api.BoxInfo
+	BoxInfo       boxapi.BoxInfo
 	Translator    *i18n.Translator
 	StatusReport  status.Report    // zero if the box has no status report
 	Addrs         []netip.AddrPort // the network addresses of the box
@@ -126,7 +126,7 @@ func (p Presenter) Run(ctx context.Context) error {
 func (p Presenter) Content(ctx context.Context) (panel.ScreenContent, panel.LEDState) {
 	state := p.GetState(ctx)
 	box, tr := state.BoxInfo, state.Translator
-	box.FirstBoot = api.NewFirstBootStatus(tr, p.FirstBoot.State())
+	box.FirstBoot = boxapi.NewFirstBootStatus(tr, p.FirstBoot.State())
 	link := lanWebURL(box.WebAddress, state.Addrs)
 	s := panel.ScreenContent{
 		Title: tr.Translate("brand"), WebUIAddress: panel.LabelledValue{Label: tr.Translate("screen.open"), Value: link}, ClaimCode: panel.LabelledValue{Label: tr.Translate("screen.code"), Value: box.ClaimCode},
@@ -171,7 +171,7 @@ func (p Presenter) Content(ctx context.Context) (panel.ScreenContent, panel.LEDS
 }
 
 // panelSummary summarizes the state of the box as a sentence and a light pattern.
-func panelSummary(tr *i18n.Translator, b api.BoxInfo, r status.Report) (string, panel.LEDState) {
+func panelSummary(tr *i18n.Translator, b boxapi.BoxInfo, r status.Report) (string, panel.LEDState) {
 	switch {
 	case !b.DegradedReason.IsZero():
 		return tr.Translate("stuck.screen", "head", b.DegradedReason.Heading(tr)), degradedLEDState(b.DegradedReason)

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
@@ -16,26 +16,26 @@ import (
 
 func TestPanelSummary_MatchesBoxState(t *testing.T) {
 	const lockedText = "This box is locked. Open the box’s page for help."
-	claimed := api.BoxInfo{IsClaimed: true}
-	doing := func(d firstboot.Stage) api.BoxInfo {
-		return api.BoxInfo{FirstBoot: api.FirstBootStatus{Phase: d, Message: "so it is."}}
+	claimed := boxapi.BoxInfo{IsClaimed: true}
+	doing := func(d firstboot.Stage) boxapi.BoxInfo {
+		return boxapi.BoxInfo{FirstBoot: boxapi.FirstBootStatus{Phase: d, Message: "so it is."}}
 	}
 	for _, c := range []struct {
-		box   api.BoxInfo
+		box   boxapi.BoxInfo
 		safe  status.SafetyVerdict
 		light panel.LEDState
 		text  string
 	}{
-		{api.BoxInfo{ClaimCode: "1"}, "", panel.LEDActionNeeded, "This box isn’t set up yet. Open its web page to get started."},
-		{api.BoxInfo{ClaimCode: "1", FirstBoot: api.FirstBootStatus{SDCardProblems: []string{"redhen.toml: broken"}}}, "", panel.LEDActionNeeded, "There’s a problem with the SD card settings: redhen.toml: broken. This box isn’t set up yet. Open its web page to get started."},
+		{boxapi.BoxInfo{ClaimCode: "1"}, "", panel.LEDActionNeeded, "This box isn’t set up yet. Open its web page to get started."},
+		{boxapi.BoxInfo{ClaimCode: "1", FirstBoot: boxapi.FirstBootStatus{SDCardProblems: []string{"redhen.toml: broken"}}}, "", panel.LEDActionNeeded, "There’s a problem with the SD card settings: redhen.toml: broken. This box isn’t set up yet. Open its web page to get started."},
 		{doing(firstboot.StageSearchingForGiver), "", panel.LEDBusy, "so it is."},
 		{doing(firstboot.StageAwaitingApproval), "", panel.LEDActionNeeded, "so it is."},
 		{doing(firstboot.StageFailedPermanently), "", panel.LEDActionNeeded, "so it is."},
-		{api.BoxInfo{IsClaimed: true, IsGift: true}, status.VerdictSafe, panel.LEDActionNeeded, "This box is a gift for you. Open its web page, enter the setup code from the included sheet, and choose a password."},
+		{boxapi.BoxInfo{IsClaimed: true, IsGift: true}, status.VerdictSafe, panel.LEDActionNeeded, "This box is a gift for you. Open its web page, enter the setup code from the included sheet, and choose a password."},
 		{claimed, status.VerdictSafe, panel.LEDAllSafe, "sentence"},
 		{claimed, status.VerdictNotYetSafe, panel.LEDBusy, "sentence"},
-		{api.BoxInfo{DegradedReason: degraded.Reason{Code: degraded.CodeLocked}}, "", panel.LEDBusy, lockedText},
-		{api.BoxInfo{DegradedReason: degraded.Reason{Code: degraded.CodeLocked, NeedsApproval: true}}, "", panel.LEDActionNeeded, lockedText},
+		{boxapi.BoxInfo{DegradedReason: degraded.Reason{Code: degraded.CodeLocked}}, "", panel.LEDBusy, lockedText},
+		{boxapi.BoxInfo{DegradedReason: degraded.Reason{Code: degraded.CodeLocked, NeedsApproval: true}}, "", panel.LEDActionNeeded, lockedText},
 		{claimed, status.VerdictUnsafe, panel.LEDError, "sentence"},
 	} {
 		text, light := panelSummary(nil, c.box, status.Report{SafetyVerdict: c.safe, SummaryText: "sentence"})

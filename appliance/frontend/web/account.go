@@ -7,7 +7,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/feature/alerts"
 	"redhen/appliance/feature/devices/connectui"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/i18n"
 	"redhen/raftnode/fsm/circlestate"
@@ -82,7 +82,7 @@ func (q *request) handleChangePassword(f *page.Form) error {
 	if !f.Require("old-password", "password") {
 		return rerender(f)
 	}
-	switch err := page.Run(q.Request, api.SetPassword, api.SetPasswordRequest{OldPassword: f.Get("old-password"), Password: f.Get("password")}); {
+	switch err := page.Run(q.Request, boxapi.SetPassword, boxapi.SetPasswordRequest{OldPassword: f.Get("old-password"), Password: f.Get("password")}); {
 	case errors.Is(err, account.ErrWrongCredentials):
 		f.AddError("old-password", "error.old-password")
 		return rerender(f)

@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"redhen/appliance/circle/rejoin"
+	"redhen/appliance/feature/gifts"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/i18n"
 	"redhen/provision/pair"
 	"redhen/provision/testtier/testkit"
@@ -55,8 +57,8 @@ func TestAdmission_OperationsRefuseUnconfirmedSession(t *testing.T) {
 	testkit.Must(t, err)
 	session := api.Caller{Account: ada.ID, Credential: api.BySession, Translator: i18n.English()}
 	for route, in := range map[string]any{
-		api.InviteBox.Route:  api.InviteBoxRequest{AutoApprove: true},
-		api.CreateGift.Route: api.GiftRequest{HouseName: "Quay", BoxName: "Quay", RecipientLogin: "dora", AutoApprove: true},
+		boxapi.InviteBox.Route: boxapi.InviteBoxRequest{AutoApprove: true},
+		gifts.CreateGift.Route: gifts.GiftRequest{HouseName: "Quay", BoxName: "Quay", RecipientLogin: "dora", AutoApprove: true},
 	} {
 		if _, err := w.server.cfg.Operations.Run(t.Context(), session, route, in); err != api.ErrUnconfirmed {
 			t.Errorf("%s: %v", route, err)

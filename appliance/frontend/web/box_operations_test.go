@@ -11,7 +11,10 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
+	"redhen/appliance/feature/losthouse"
+	"redhen/appliance/feature/maintenance"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/health/eventlog"
 	"redhen/appliance/health/status"
@@ -83,7 +86,7 @@ func newOperationsEnv(t *testing.T) *operationsEnv {
 		ops.Accounts{Circle: te.Circle, Spaces: noSpaces{}}.Operations(),
 		ops.Status{Circle: te.Circle, Source: e.status}.Operations(),
 		ops.Quotas{Circle: te.Circle, Status: e.status}.Operations(),
-		ops.Maintenance{Circle: te.Circle, Node: e.node, Status: e.status}.Operations(),
+		maintenance.Maintenance{Circle: te.Circle, Node: e.node, Status: e.status}.Operations(),
 	)...)
 	return e
 }
@@ -92,10 +95,10 @@ func newOperationsEnv(t *testing.T) *operationsEnv {
 func TestRegistry_TellsOperationsTheKeeperOfTheConfiguredBox(t *testing.T) {
 	e := newOperationsEnv(t)
 	registry := ops.NewRegistry(ops.Config{Circle: e.box.Circle, BoxID: testBoxKey(2).BoxID()})
-	registry.Add(ops.Takeovers{Circle: e.box.Circle, Status: e.status}.Operations()...)
+	registry.Add(losthouse.Takeovers{Circle: e.box.Circle, Status: e.status}.Operations()...)
 	e.ada.IsBoxKeeper = true // only the registry decides that
 	for by, want := range map[api.Caller]error{e.ben: nil, e.socket: nil, e.ada: ops.ErrNotBoxKeeper} {
-		if _, err := api.PreviewTakeover.Do(t.Context(), registry, by, api.TakeoverPreviewRequest{}); !errors.Is(err, want) {
+		if _, err := losthouse.PreviewTakeover.Do(t.Context(), registry, by, losthouse.TakeoverPreviewRequest{}); !errors.Is(err, want) {
 			t.Errorf("%q gets %v, want %v", by.Account, err, want)
 		}
 	}
@@ -112,7 +115,7 @@ func TestListAccounts_ShowsWhatThePagesShow(t *testing.T) {
 		{e.ben, "ben ", "ada ben clara "},
 		{e.clara, "clara ", "clara "},
 	} {
-		list, err := api.ListAccounts.Do(t.Context(), e, c.by, api.None{})
+		list, err := boxapi.ListAccounts.Do(t.Context(), e, c.by, api.None{})
 		var counts, dates string
 		for _, a := range list {
 			if a.AppPasswordCount != nil {
@@ -135,7 +138,7 @@ func TestRemoveAccount_KeeperRemovesOnlyMembers(t *testing.T) {
 		login     string
 		isRemoved bool
 	}{{e.ben, "ben", false}, {e.ben, "ada", false}, {e.ada, "ben", false}, {e.clara, "clara", false}, {e.ben, "clara", true}} {
-		_, err := api.RemoveAccount.Do(t.Context(), e, c.by, api.RemoveAccountRequest{Login: c.login})
+		_, err := boxapi.RemoveAccount.Do(t.Context(), e, c.by, boxapi.RemoveAccountRequest{Login: c.login})
 		if _, missing := e.box.Account(c.login); (err == nil) != c.isRemoved || (missing != nil) != c.isRemoved {
 			t.Errorf("%+v: %v, then %v", c, err, missing)
 		}
@@ -144,21 +147,21 @@ func TestRemoveAccount_KeeperRemovesOnlyMembers(t *testing.T) {
 
 func TestPasswords_OnlyOwnOverNetwork(t *testing.T) {
 	e, ctx := newOperationsEnv(t), t.Context()
-	change := api.SetPasswordRequest{Login: "clara", Password: "four white geese"}
-	if _, err := api.SetPassword.Do(ctx, e, e.clara, change); !errors.Is(err, account.ErrWrongCredentials) {
+	change := boxapi.SetPasswordRequest{Login: "clara", Password: "four white geese"}
+	if _, err := boxapi.SetPassword.Do(ctx, e, e.clara, change); !errors.Is(err, account.ErrWrongCredentials) {
 		t.Errorf("without the old password: %v", err)
 	}
 	change.OldPassword = testPassword
-	_, setErr := api.SetPassword.Do(ctx, e, e.ada, change)
-	_, listErr := api.ListAppPasswords.Do(ctx, e, e.ada, api.AccountRequest{Login: "clara"})
-	_, addErr := api.AddAppPassword.Do(ctx, e, e.ada, api.AddAppPasswordRequest{Login: "clara", Label: "phone"})
-	_, removeErr := api.RemoveAppPassword.Do(ctx, e, e.ada, api.RemoveAppPasswordRequest{Login: "clara", ID: "1"})
+	_, setErr := boxapi.SetPassword.Do(ctx, e, e.ada, change)
+	_, listErr := boxapi.ListAppPasswords.Do(ctx, e, e.ada, boxapi.AccountRequest{Login: "clara"})
+	_, addErr := boxapi.AddAppPassword.Do(ctx, e, e.ada, boxapi.AddAppPasswordRequest{Login: "clara", Label: "phone"})
+	_, removeErr := boxapi.RemoveAppPassword.Do(ctx, e, e.ada, boxapi.RemoveAppPasswordRequest{Login: "clara", ID: "1"})
 	for i, err := range []error{setErr, listErr, addErr, removeErr} {
 		if !errors.Is(err, ops.ErrOtherUser) {
 			t.Errorf("request %d of the keeper for a member: %v", i, err)
 		}
 	}
-	if _, err := api.SetPassword.Do(ctx, e, e.clara, change); err != nil {
+	if _, err := boxapi.SetPassword.Do(ctx, e, e.clara, change); err != nil {
 		t.Errorf("with the old password: %v", err)
 	}
 }
@@ -189,7 +192,7 @@ func TestGetStatus_WholeReportOnlyForBoxKeeper(t *testing.T) {
 		{e.ada, all}, // last, to show that filtering leaves the shared report alone
 		{e.socket, all},
 	} {
-		r, err := api.GetStatus.Do(t.Context(), e, c.by, api.None{})
+		r, err := boxapi.GetStatus.Do(t.Context(), e, c.by, api.None{})
 		text, _ := json.Marshal(r)
 		got := slices.DeleteFunc(slices.Clone(all), func(s string) bool { return !strings.Contains(string(text), s) })
 		if err != nil || !slices.Equal(got, c.want) {
@@ -203,7 +206,7 @@ func TestListEvents_PrivateEventsNeedAccountPassword(t *testing.T) {
 	monitoring := e.ada
 	monitoring.Credential = api.ByAppPassword
 	for by, want := range map[api.Caller]ident.AccountID{e.clara: e.clara.Account, e.ada: e.ada.Account, monitoring: "", e.socket: ""} {
-		if lines, err := api.ListEvents.Do(t.Context(), e, by, api.EventsRequest{}); err != nil || lines[0].DayLabel != string(want) {
+		if lines, err := boxapi.ListEvents.Do(t.Context(), e, by, boxapi.EventsRequest{}); err != nil || lines[0].DayLabel != string(want) {
 			t.Errorf("%+v: %v, %v", by, lines, err)
 		}
 	}
@@ -214,7 +217,7 @@ func TestDismissStrandedWrites_OnlyOwnerOverNetwork(t *testing.T) {
 	e.status.report.Spaces = []status.Space{{ID: 7, Name: "clara", OwnerID: e.clara.Account, Backlogs: []status.Backlog{{State: status.BacklogRemoved}}}}
 	for by, isAllowed := range map[api.Caller]bool{e.ada: false, e.ben: false, e.clara: true, e.socket: true} {
 		e.node.dismissed = nil
-		_, err := api.DismissStrandedWrites.Do(t.Context(), e, by, api.StrandedWritesRequest{Space: " Clara"})
+		_, err := maintenance.DismissStrandedWrites.Do(t.Context(), e, by, maintenance.StrandedWritesRequest{Space: " Clara"})
 		if (err == nil) != isAllowed || slices.Contains(e.node.dismissed, 7) != isAllowed {
 			t.Errorf("%+v: dismissed %v, %v", by, e.node.dismissed, err)
 		}
@@ -228,7 +231,7 @@ func TestCorruptJournals_NameOnlyOwnFilesOverNetwork(t *testing.T) {
 		e.node.damagedJournals = append(e.node.damagedJournals, raftnode.QuarantinedJournal{Space: acc.PersonalSpace, LostFileNames: []string{login + ".txt"}})
 	}
 	for by, namesOthers := range map[api.Caller]bool{e.ada: false, e.socket: true} {
-		info, err := api.GetCorruptJournals.Do(t.Context(), e, by, api.None{})
+		info, err := maintenance.GetCorruptJournals.Do(t.Context(), e, by, api.None{})
 		if err != nil || !strings.Contains(info.Message, "ada.txt") || strings.Contains(info.Message, "clara.txt") != namesOthers {
 			t.Errorf("%+v: %q, %v", by, info.Message, err)
 		}
@@ -244,22 +247,22 @@ func TestSetQuota_OneUserOrAll(t *testing.T) {
 	type quotas = map[ident.AccountID]int64
 	ben, clara := e.ben.Account, e.clara.Account
 	for i, c := range []struct {
-		in        api.SetQuotaRequest
+		in        boxapi.SetQuotaRequest
 		isRefused bool
 		want      quotas
 	}{
-		{api.SetQuotaRequest{Login: "ben", LimitBytes: new(int64(5))}, false, quotas{ben: 5}},
-		{api.SetQuotaRequest{Login: "clara", LimitBytes: new(int64(0))}, false, quotas{ben: 5, clara: 0}},
-		{api.SetQuotaRequest{Login: "clara"}, false, quotas{ben: 5}},
-		{api.SetQuotaRequest{Login: "ben", LimitBytes: new(int64(-1))}, true, quotas{ben: 5}},
-		{api.SetQuotaRequest{UserLimits: map[string]int64{"clara": -1}}, true, quotas{ben: 5}},
-		{api.SetQuotaRequest{UserLimits: map[string]int64{"clara": 7, "ada": 7}}, true, quotas{ben: 5}},
-		{api.SetQuotaRequest{UserLimits: map[string]int64{"clara": 7, "nobody": 7}}, true, quotas{ben: 5}},
-		{api.SetQuotaRequest{UserLimits: map[string]int64{}, Login: "ben"}, true, quotas{ben: 5}},
-		{api.SetQuotaRequest{UserLimits: map[string]int64{"clara": 7}}, false, quotas{clara: 7}},
-		{api.SetQuotaRequest{UserLimits: map[string]int64{}}, false, nil},
+		{boxapi.SetQuotaRequest{Login: "ben", LimitBytes: new(int64(5))}, false, quotas{ben: 5}},
+		{boxapi.SetQuotaRequest{Login: "clara", LimitBytes: new(int64(0))}, false, quotas{ben: 5, clara: 0}},
+		{boxapi.SetQuotaRequest{Login: "clara"}, false, quotas{ben: 5}},
+		{boxapi.SetQuotaRequest{Login: "ben", LimitBytes: new(int64(-1))}, true, quotas{ben: 5}},
+		{boxapi.SetQuotaRequest{UserLimits: map[string]int64{"clara": -1}}, true, quotas{ben: 5}},
+		{boxapi.SetQuotaRequest{UserLimits: map[string]int64{"clara": 7, "ada": 7}}, true, quotas{ben: 5}},
+		{boxapi.SetQuotaRequest{UserLimits: map[string]int64{"clara": 7, "nobody": 7}}, true, quotas{ben: 5}},
+		{boxapi.SetQuotaRequest{UserLimits: map[string]int64{}, Login: "ben"}, true, quotas{ben: 5}},
+		{boxapi.SetQuotaRequest{UserLimits: map[string]int64{"clara": 7}}, false, quotas{clara: 7}},
+		{boxapi.SetQuotaRequest{UserLimits: map[string]int64{}}, false, nil},
 	} {
-		_, err := api.SetQuota.Do(t.Context(), e, e.ada, c.in)
+		_, err := boxapi.SetQuota.Do(t.Context(), e, e.ada, c.in)
 		if settings, _ := e.box.BoxSettings(); (err != nil) != c.isRefused || !maps.Equal(settings.AccountQuotas, c.want) {
 			t.Errorf("step %d: %v, %v; want %v", i, settings.AccountQuotas, err, c.want)
 		}

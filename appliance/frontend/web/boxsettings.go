@@ -10,7 +10,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/feature/alerts"
 	"redhen/appliance/feature/eviction"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n/userinput"
@@ -124,10 +124,10 @@ func (q *request) handleSaveBoxSettings(f *page.Form) error {
 		s.UploadLimitKBps, s.UploadLimitStartMinute, s.UploadLimitEndMinute = uploadBits/bitsPerKilobyte, from, to
 	})
 	if err == nil && (quotaBytes != oldQuotaBytes || f.Get("confirm") != "") { // setting a quota also confirms it
-		err = page.Run(q.Request, api.SetQuota, api.SetQuotaRequest{LimitBytes: &quotaBytes})
+		err = page.Run(q.Request, boxapi.SetQuota, boxapi.SetQuotaRequest{LimitBytes: &quotaBytes})
 	}
 	if err == nil && share != q.cfg.CircleRecords.KeeperShare() {
-		err = page.Run(q.Request, api.SetKeeperShare, api.SetKeeperShareRequest{Percent: share})
+		err = page.Run(q.Request, boxapi.SetKeeperShare, boxapi.SetKeeperShareRequest{Percent: share})
 	}
 	if err != nil {
 		return q.RenderFormError(f, err, q.renderBoxSettings)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/system/power"
 )
@@ -21,7 +21,7 @@ type systemLogBody struct {
 }
 
 func (q *request) handleSystemLogPage() error {
-	log, err := page.Get(q.Request, api.GetSystemLog)
+	log, err := page.Get(q.Request, boxapi.GetSystemLog)
 	if err != nil {
 		return err
 	}
@@ -41,7 +41,7 @@ func newestFirst(lines []string) string {
 }
 
 func (q *request) handleSystemLogDownload() error {
-	log, err := page.Get(q.Request, api.GetSystemLog)
+	log, err := page.Get(q.Request, boxapi.GetSystemLog)
 	if err != nil {
 		return err
 	}

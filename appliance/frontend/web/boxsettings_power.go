@@ -2,13 +2,14 @@ package web
 
 import (
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/system/power"
 )
 
 // powerBody is the template data of the page on which a keeper confirms a restart or a shutdown.
 type powerBody struct {
-	api.PowerPreview
+	boxapi.PowerPreview
 	IsShutdown  bool
 	RefusalText string // why the action is not possible; the page then has no form
 }
@@ -19,9 +20,9 @@ func powerPageHandler(a power.Action) pageHandler {
 }
 
 func (q *request) renderPowerPage(a power.Action, f *page.Form) (err error) {
-	title, preview, body := "power.restart.title", api.PreviewRestart, powerBody{IsShutdown: a == power.ShutDown}
+	title, preview, body := "power.restart.title", boxapi.PreviewRestart, powerBody{IsShutdown: a == power.ShutDown}
 	if body.IsShutdown {
-		title, preview = "power.shutdown.title", api.PreviewShutdown
+		title, preview = "power.shutdown.title", boxapi.PreviewShutdown
 	}
 	if body.PowerPreview, err = page.Get(q.Request, preview); err != nil {
 		body.RefusalText, f = q.ErrorMessage(err), q.NewForm()
@@ -30,7 +31,7 @@ func (q *request) renderPowerPage(a power.Action, f *page.Form) (err error) {
 }
 
 func (q *request) handleRestart() error {
-	if page.Run(q.Request, api.Restart, api.None{}) != nil {
+	if page.Run(q.Request, boxapi.Restart, api.None{}) != nil {
 		return q.renderPowerPage(power.Restart, q.NewForm()) // the page gives the reason
 	}
 	title := q.Translate("power.restart.done")
@@ -41,7 +42,7 @@ func (q *request) handleRestart() error {
 // handleShutDown turns the box off. It asks for the keeper's password, because only someone at the
 // box can turn it on again.
 func (q *request) handleShutDown(f *page.Form) error {
-	if err := page.Run(q.Request, api.ShutDown, api.None{}); err != nil {
+	if err := page.Run(q.Request, boxapi.ShutDown, api.None{}); err != nil {
 		return q.RenderFormError(f, err, func(f *page.Form) error { return q.renderPowerPage(power.ShutDown, f) }, "password")
 	}
 	title := q.Translate("power.shutdown.done")

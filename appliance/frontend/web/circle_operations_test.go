@@ -6,6 +6,9 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
+	"redhen/appliance/feature/encryption"
+	"redhen/appliance/feature/gifts"
+	"redhen/appliance/feature/losthouse"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/i18n"
@@ -17,23 +20,23 @@ import (
 func TestCircleOperations_RefuseWhatNoPageAllows(t *testing.T) {
 	w, _ := newTwoHouseEnv(t)
 	registry := w.newOperations(w.cfg)
-	registry.Add(ops.Encryption{Circle: w.Circle}.Operations()...)
+	registry.Add(encryption.Encryption{Circle: w.Circle}.Operations()...)
 	for _, c := range []struct {
 		caller, route string
 		in            any
 		want          error
 	}{
-		{"ben", api.DisableLock.Route, api.LockRequest{KeeperLogin: "ada", Password: testPassword}, ops.ErrOtherUser},
-		{"ben", api.DisableLock.Route, api.LockRequest{KeeperLogin: "ada", Password: "a guess"}, ops.ErrOtherUser},
-		{"ben", api.DisableLock.Route, api.LockRequest{KeeperLogin: "nobody"}, ops.ErrOtherUser},
-		{"ben", api.DisableLock.Route, api.LockRequest{KeeperLogin: "ben", Password: "a guess"}, account.ErrWrongCredentials},
-		{"ada", api.ApproveUnlock.Route, api.LockRequest{KeeperLogin: "ben", Password: testPassword, BoxNameOrID: "none"}, circle.ErrBoxNotFound},
-		{"ben", api.PreviewTakeover.Route, api.TakeoverPreviewRequest{}, ops.ErrNotBoxKeeper},
-		{"ada", api.PreviewTakeover.Route, api.TakeoverPreviewRequest{}, nil},
-		{"ben", api.TakeOver.Route, api.TakeoverRequest{LostHouses: []string{"Oak Street"}, Password: testPassword}, circle.ErrNotKeeper},
-		{"ada", api.TakeOver.Route, api.TakeoverRequest{LostHouses: []string{"Oak Street"}, Password: testPassword, Inherit: true}, ops.ErrAtMachine},
-		{"ben", api.DeclareLost.Route, api.DeclareLostRequest{BoxNameOrID: "Mabel", TypedHouseName: "Mill Lane", Password: testPassword}, ops.ErrAtMachine},
-		{"ben", api.CreateGift.Route, api.GiftRequest{TargetDevice: "/dev/none"}, ops.ErrNotBoxKeeper},
+		{"ben", encryption.DisableLock.Route, encryption.LockRequest{KeeperLogin: "ada", Password: testPassword}, ops.ErrOtherUser},
+		{"ben", encryption.DisableLock.Route, encryption.LockRequest{KeeperLogin: "ada", Password: "a guess"}, ops.ErrOtherUser},
+		{"ben", encryption.DisableLock.Route, encryption.LockRequest{KeeperLogin: "nobody"}, ops.ErrOtherUser},
+		{"ben", encryption.DisableLock.Route, encryption.LockRequest{KeeperLogin: "ben", Password: "a guess"}, account.ErrWrongCredentials},
+		{"ada", encryption.ApproveUnlock.Route, encryption.LockRequest{KeeperLogin: "ben", Password: testPassword, BoxNameOrID: "none"}, circle.ErrBoxNotFound},
+		{"ben", losthouse.PreviewTakeover.Route, losthouse.TakeoverPreviewRequest{}, ops.ErrNotBoxKeeper},
+		{"ada", losthouse.PreviewTakeover.Route, losthouse.TakeoverPreviewRequest{}, nil},
+		{"ben", losthouse.TakeOver.Route, losthouse.TakeoverRequest{LostHouses: []string{"Oak Street"}, Password: testPassword}, circle.ErrNotKeeper},
+		{"ada", losthouse.TakeOver.Route, losthouse.TakeoverRequest{LostHouses: []string{"Oak Street"}, Password: testPassword, Inherit: true}, ops.ErrAtMachine},
+		{"ben", losthouse.DeclareLost.Route, losthouse.DeclareLostRequest{BoxNameOrID: "Mabel", TypedHouseName: "Mill Lane", Password: testPassword}, ops.ErrAtMachine},
+		{"ben", gifts.CreateGift.Route, gifts.GiftRequest{TargetDevice: "/dev/none"}, ops.ErrNotBoxKeeper},
 	} {
 		user, err := w.Account(c.caller)
 		testkit.Must(t, err)

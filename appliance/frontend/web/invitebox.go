@@ -11,7 +11,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
 	"redhen/appliance/feature/losthouse"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
@@ -42,13 +42,13 @@ func (b inviteBoxBody) IsOwnBoxWaiting() bool {
 // validTicketRow is the template data for a ticket (an invitation for a box to join the circle)
 // that is unused and has not expired.
 type validTicketRow struct {
-	api.IssuedTicket
+	boxapi.IssuedTicket
 	ExpiresAt string
 }
 
 // loadInvites returns the open tickets and the waiting boxes. ticketID may be empty.
 func (q *request) loadInvites(ticketID string) (body inviteBoxBody, err error) {
-	list, err := page.Get(q.Request, api.ListInvites)
+	list, err := page.Get(q.Request, boxapi.ListInvites)
 	if err != nil {
 		return body, err
 	}
@@ -105,7 +105,7 @@ func (q *request) handleInviteBox() error {
 	if sendAsLink || isForOwnBox {
 		ttl = ticketLinkTTL
 	}
-	t, err := page.Do(q.Request, api.InviteBox, api.InviteBoxRequest{LifetimeSeconds: int64(ttl.Seconds())})
+	t, err := page.Do(q.Request, boxapi.InviteBox, boxapi.InviteBoxRequest{LifetimeSeconds: int64(ttl.Seconds())})
 	if err != nil {
 		return err
 	}
@@ -211,13 +211,13 @@ func (q *request) handleJoinDecision(f *page.Form) error {
 		q.RedirectFlash("/invite/box", q.JoinNoLongerPendingFlash(box))
 		return nil
 	}
-	name, op, next, key := waiting[i].Application.BoxName, api.RejectBox, "/invite/box", "answer.no"
+	name, op, next, key := waiting[i].Application.BoxName, boxapi.RejectBox, "/invite/box", "answer.no"
 	if f.Get("say") == "yes" {
-		op, next, key = api.ApproveBox, "/", "answer.yes"
+		op, next, key = boxapi.ApproveBox, "/", "answer.yes"
 	} else if waiting[i].Application.IsGift {
 		key = "answer.no.gift"
 	}
-	switch err := page.Run(q.Request, op, api.PendingBoxRequest{Box: string(box)}); {
+	switch err := page.Run(q.Request, op, boxapi.PendingBoxRequest{Box: string(box)}); {
 	case q.IsUnconfirmed(err):
 		return q.ConfirmAdmission(f, name, "/invite/box")
 	case errors.Is(err, pair.ErrNoPendingJoin):
@@ -231,7 +231,7 @@ func (q *request) handleJoinDecision(f *page.Form) error {
 }
 
 func (q *request) handleRevokeTicket(f *page.Form) error {
-	if err := page.Run(q.Request, api.RevokeTicket, api.TicketRequest{Ticket: f.Get("ticket")}); err != nil && !errors.Is(err, pair.ErrNoOpenTicket) {
+	if err := page.Run(q.Request, boxapi.RevokeTicket, boxapi.TicketRequest{Ticket: f.Get("ticket")}); err != nil && !errors.Is(err, pair.ErrNoOpenTicket) {
 		return err
 	}
 	return q.RedirectWithMessage("/invite/box", q.Translate("invite.revoked"))

@@ -6,7 +6,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -42,7 +42,7 @@ func (q *request) handleInviteUser(f *page.Form) error {
 			return q.renderInviteUserWithMatches(f, b)
 		}
 	}
-	inv, err := page.Do(q.Request, api.InviteUser, api.InviteUserRequest{FullName: name}) // the invited user chooses the login name
+	inv, err := page.Do(q.Request, boxapi.InviteUser, boxapi.InviteUserRequest{FullName: name}) // the invited user chooses the login name
 	if err != nil {
 		return q.RenderFormError(f, err, q.renderInviteUser, "person")
 	}

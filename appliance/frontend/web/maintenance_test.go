@@ -14,6 +14,7 @@ import (
 
 	"redhen/appliance/circle"
 	"redhen/appliance/circle/rejoin"
+	"redhen/appliance/feature/maintenance"
 	"redhen/appliance/feature/maintenance/drill"
 	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/frontend/page/pagetest"
@@ -33,7 +34,7 @@ import (
 // fakeMaintenance fakes drills (simulated outages of a house), scrubs (checks of all stored data),
 // software updates, and the other boxes that ask to rejoin the circle.
 type fakeMaintenance struct {
-	ops.MaintenanceNode // the pages call only the methods below
+	maintenance.MaintenanceNode // the pages call only the methods below
 	ops.UpdateInstaller
 	env *testEnv
 

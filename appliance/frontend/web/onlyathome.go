@@ -2,7 +2,7 @@ package web
 
 import (
 	"redhen/appliance/account"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/recent"
 )
@@ -16,7 +16,7 @@ const (
 
 // onlyAtHomeBody is the template data of the page for the setting "Password only at home".
 type onlyAtHomeBody struct {
-	api.PasswordOnlyAtHome
+	boxapi.PasswordOnlyAtHome
 	OutdatedBoxesText string
 	IsAtHome          bool   // the password would log in on this connection
 	HasPasskey        bool   // the user has a passkey for the circle's current public name
@@ -26,7 +26,7 @@ type onlyAtHomeBody struct {
 func (q *request) handleOnlyAtHomePage() error { return q.renderOnlyAtHome(q.NewForm()) }
 
 func (q *request) renderOnlyAtHome(f *page.Form) error {
-	setting, err := page.Get(q.Request, api.GetPasswordOnlyAtHome)
+	setting, err := page.Get(q.Request, boxapi.GetPasswordOnlyAtHome)
 	if err != nil {
 		return err
 	}
@@ -44,7 +44,7 @@ func (q *request) renderOnlyAtHome(f *page.Form) error {
 // borrowed session could otherwise lock out a user who is travelling.
 func (q *request) handleSetOnlyAtHome(f *page.Form) error {
 	isOn, done := f.Get("turn") != "off", "only-at-home.on.done"
-	if err := page.Run(q.Request, api.SetPasswordOnlyAtHome, api.SetPasswordOnlyAtHomeRequest{Enabled: &isOn}); err != nil {
+	if err := page.Run(q.Request, boxapi.SetPasswordOnlyAtHome, boxapi.SetPasswordOnlyAtHomeRequest{Enabled: &isOn}); err != nil {
 		return q.RenderFormError(f, err, q.renderOnlyAtHome, "password")
 	}
 	if !isOn {
@@ -60,7 +60,7 @@ func (q *request) suggestsOnlyAtHome(files recent.Files) bool {
 	if files.RootFolder.Props[onlyAtHomeAnsweredProp] != nil || !q.IsKeeper() || q.isOutOfCircle() || q.workingHost() == "" {
 		return false
 	}
-	setting, err := page.Get(q.Request, api.GetPasswordOnlyAtHome)
+	setting, err := page.Get(q.Request, boxapi.GetPasswordOnlyAtHome)
 	return err == nil && !setting.Enabled && len(setting.OutdatedBoxes) == 0
 }
 

@@ -1,6 +1,9 @@
 package web
 
 import (
+	"redhen/appliance/feature/gifts"
+	"redhen/appliance/feature/losthouse"
+	"redhen/appliance/feature/maintenance"
 	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/i18n"
 )
@@ -14,20 +17,21 @@ func (te *testEnv) newOperations(c testConfig) *ops.Registry {
 	r.Add(ops.Quotas{Circle: te.Circle, Status: te.monitor}.Operations()...)
 
 	r.Add(ops.Status{Circle: te.Circle, Source: te.monitor}.Operations()...)
-	r.Add(ops.Addresses{Circle: te.Circle}.Operations()...)
-	r.Add(ops.Directories{Store: te.maintenance}.Operations()...)
-	r.Add(ops.Maintenance{Circle: te.Circle, Node: te.maintenance, Status: te.monitor}.Operations()...)
+	r.Add(maintenance.Addresses{Circle: te.Circle}.Operations()...)
+	r.Add(maintenance.Directories{Store: te.maintenance}.Operations()...)
+	r.Add(maintenance.Maintenance{Circle: te.Circle, Node: te.maintenance, Status: te.monitor}.Operations()...)
 	r.Add(ops.Updates{Circle: te.Circle, Installer: te.maintenance, Logger: c.Logger}.Operations()...)
-	r.Add(ops.DataDisks{Manager: &te.maintenance.disks, Logger: c.Logger}.Operations()...)
-	r.Add(ops.Removals{Circle: te.Circle, Status: te.monitor, Retirer: te}.Operations()...)
+	r.Add(maintenance.DataDisks{Manager: &te.maintenance.disks, Logger: c.Logger}.Operations()...)
+	r.Add(losthouse.Removals{Circle: te.Circle, Status: te.monitor}.Operations()...)
+	r.Add(maintenance.Retirement{Circle: te.Circle, Retirer: te}.Operations()...)
 	r.Add(ops.Domains{Circle: te.Circle, Manager: te.publicDomain}.Operations()...)
 
-	r.Add(ops.Drills{Runner: te.maintenance}.Operations()...)
+	r.Add(maintenance.Drills{Runner: te.maintenance}.Operations()...)
 
 	anyVersion := func(*i18n.Translator) string { return "" }
 	r.Add(ops.Pairing{Circle: te.Circle, Inviter: te.inviter, RejoinManager: te.maintenance, Diagnoser: silentDiagnoser{}, RequiredVersionHint: anyVersion}.Operations()...)
-	r.Add(ops.Gifts{Circle: te.Circle, RequiredVersionHint: anyVersion}.Operations()...)
-	r.Add(ops.Takeovers{Circle: te.Circle, Status: te.monitor, RejoinManager: te.maintenance}.Operations()...)
+	r.Add(gifts.Gifts{Circle: te.Circle, RequiredVersionHint: anyVersion}.Operations()...)
+	r.Add(losthouse.Takeovers{Circle: te.Circle, Status: te.monitor, RejoinManager: te.maintenance}.Operations()...)
 
 	r.Add(ops.System{Power: c.Power}.Operations()...)
 

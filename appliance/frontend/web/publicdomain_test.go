@@ -15,6 +15,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/i18n"
 	"redhen/appliance/public/domain"
@@ -26,7 +27,7 @@ type fakePublicDomain struct {
 	settings         *domain.Settings
 	visitorsDisabled bool // the box serves no visitors
 	isUnverified     bool
-	status           api.DomainStatus // the parts of the status that do not follow from settings
+	status           boxapi.DomainStatus // the parts of the status that do not follow from settings
 
 	routerTestResults chan domain.Reachability
 	lastRouterTest    atomic.Pointer[domain.Reachability]
@@ -36,7 +37,7 @@ type fakePublicDomain struct {
 	hasOldPasskey     string                // a login name
 }
 
-func (d *fakePublicDomain) PublicName() (api.DomainStatus, error) {
+func (d *fakePublicDomain) PublicName() (boxapi.DomainStatus, error) {
 	n, s := d.status, d.settings
 	if result := d.lastRouterTest.Load(); result != nil {
 		n.Reachability = *result
@@ -147,18 +148,18 @@ func TestLogin_OffersPasskeysOnlyOverHTTPS(t *testing.T) {
 
 func TestPublicDomain_OperationsAllowNoMoreThanThePage(t *testing.T) {
 	w, _ := newTwoHouseEnv(t)
-	w.publicDomain.status = api.DomainStatus{DNSZone: "zone", DNSServer: "server", TSIGKeyName: "key", ACMEContactEmail: "email", CertAuthority: "ca"}
+	w.publicDomain.status = boxapi.DomainStatus{DNSZone: "zone", DNSServer: "server", TSIGKeyName: "key", ACMEContactEmail: "email", CertAuthority: "ca"}
 	keeper, err := w.Circle.Account("ben")
 	if err != nil {
 		t.Fatal(err)
 	}
 	registry, by := w.newOperations(testConfig{}), api.Caller{Account: keeper.ID, Credential: api.ByPassword}
-	if got, err := api.GetDomain.Do(t.Context(), registry, by, api.None{}); err != nil || !reflect.DeepEqual(got, api.DomainStatus{}) {
+	if got, err := boxapi.GetDomain.Do(t.Context(), registry, by, api.None{}); err != nil || !reflect.DeepEqual(got, boxapi.DomainStatus{}) {
 		t.Errorf("status over the network: %+v, %v", got, err)
 	}
 	for _, s := range []domain.Settings{{ACMEDirectoryURL: "https://ca.test"}, {RootCAs: "PEM"}, {Resolvers: []string{"dns.test:53"}}} {
-		_, err := api.SetDomain.Do(t.Context(), registry, by, s)
-		_, relayErr := api.AcceptRelayInvitation.Do(t.Context(), registry, by, api.RelayInvitationRequest{ACMEDirectoryURL: s.ACMEDirectoryURL, RootCAs: s.RootCAs, Resolvers: s.Resolvers})
+		_, err := boxapi.SetDomain.Do(t.Context(), registry, by, s)
+		_, relayErr := boxapi.AcceptRelayInvitation.Do(t.Context(), registry, by, boxapi.RelayInvitationRequest{ACMEDirectoryURL: s.ACMEDirectoryURL, RootCAs: s.RootCAs, Resolvers: s.Resolvers})
 		if e, ok := errors.AsType[*i18n.Error](err); !ok || e.StableCode != api.CodeAtMachine || !errors.Is(relayErr, err) {
 			t.Errorf("%+v: %v, %v", s, err, relayErr)
 		}
@@ -166,7 +167,7 @@ func TestPublicDomain_OperationsAllowNoMoreThanThePage(t *testing.T) {
 	if err := w.Circle.ResetPassword(t.Context(), "ben", testPassword); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := api.SetDomain.Do(t.Context(), registry, by, domain.Settings{Domain: "hens.test"}); !errors.Is(err, account.ErrNoKeeperKey) {
+	if _, err := boxapi.SetDomain.Do(t.Context(), registry, by, domain.Settings{Domain: "hens.test"}); !errors.Is(err, account.ErrNoKeeperKey) {
 		t.Errorf("after a password reset: %v", err)
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/public/domain"
 	"redhen/raftnode/fsm/circlestate"
@@ -12,7 +12,7 @@ import (
 
 // DomainReporter tells the pages about the circle's public domain name. The gateway implements it.
 type DomainReporter interface {
-	PublicName() (api.DomainStatus, error)
+	PublicName() (boxapi.DomainStatus, error)
 	// HomeURLForVisitor returns the HTTPS URL of the box on the home network of a visitor with the
 	// given public IP address, or "" if there is none.
 	HomeURLForVisitor(client netip.Addr) string
@@ -21,9 +21,9 @@ type DomainReporter interface {
 }
 
 // domainStatus returns the status of the circle's public domain name. It is zero if there is none.
-func (s *Server) domainStatus() api.DomainStatus {
+func (s *Server) domainStatus() boxapi.DomainStatus {
 	if s.cfg.DomainManager == nil {
-		return api.DomainStatus{}
+		return boxapi.DomainStatus{}
 	}
 	n, err := s.cfg.DomainManager.PublicName()
 	if err != nil {

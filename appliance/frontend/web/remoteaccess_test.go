@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/i18n"
 	"redhen/appliance/public/domain"
@@ -30,7 +30,7 @@ func (d *fakePublicDomain) InspectRelay(context.Context, relayapi.Invitation) (r
 	return relayapi.Offer{Zone: "eggs.example.org", DailyByteLimit: 50e9, UsesLeft: 1}, d.relayCheck, nil
 }
 
-func (d *fakePublicDomain) AcceptRelayInvitation(_ context.Context, r api.RelayInvitationRequest) error {
+func (d *fakePublicDomain) AcceptRelayInvitation(_ context.Context, r boxapi.RelayInvitationRequest) error {
 	if r.Label == "taken" {
 		return i18n.NewError("domain.taken", "name", r.Label, "provider", "the relay")
 	}
@@ -187,7 +187,7 @@ func TestPublicName_IsHandedOutOnlyOnceVerified(t *testing.T) {
 func TestFormerName_ListsAppsAndEndsWithPassword(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	w.publicDomain.settings = &domain.Settings{Domain: "hens.example.org"}
-	w.publicDomain.status.FormerNames = []api.FormerName{{Name: "old.example.org:8443", Apps: []api.ConnectedApp{{Name: "<Laptop>", LoginName: "ben"}}}}
+	w.publicDomain.status.FormerNames = []boxapi.FormerName{{Name: "old.example.org:8443", Apps: []boxapi.ConnectedApp{{Name: "<Laptop>", LoginName: "ben"}}}}
 	w.newLoggedInBrowser("ben").Get("/").WantHTML("Still using old.example.org:8443: &lt;Laptop&gt;")
 	b.Get("/").WantNo("Laptop")
 	b.Get("/circle/name").WantHTML("Still used by &lt;Laptop&gt; (ben)")

@@ -1,7 +1,7 @@
 package web
 
 import (
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 )
 
@@ -22,7 +22,7 @@ func (q *request) handleRemoveAccount(f *page.Form) error {
 		return q.renderRemoveAccount(f)
 	}
 	name := q.displayName(acc)
-	if err := page.Run(q.Request, api.RemoveAccount, api.RemoveAccountRequest{Login: acc.LoginName}); err != nil {
+	if err := page.Run(q.Request, boxapi.RemoveAccount, boxapi.RemoveAccountRequest{Login: acc.LoginName}); err != nil {
 		return q.RenderFormError(f, err, q.renderRemoveAccount, "login-name", "password")
 	}
 	return q.RedirectWithMessage("/circle", q.Translate("end.done", "name", name))

@@ -5,7 +5,7 @@ import (
 	"crypto/rand"
 	"strings"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/public/domain"
 )
@@ -17,7 +17,7 @@ func (q *request) handleRename(f *page.Form) error {
 		return q.renderBoxSettings(f)
 	}
 	old := q.BoxHostName()
-	if err := page.Run(q.Request, api.Rename, api.RenameRequest{HouseName: to.HouseName, BoxName: to.BoxName}); err != nil {
+	if err := page.Run(q.Request, boxapi.Rename, boxapi.RenameRequest{HouseName: to.HouseName, BoxName: to.BoxName}); err != nil {
 		return q.RenderFormError(f, err, q.renderBoxSettings, "house", "box")
 	}
 	q.WaitUntilVisible(func(context.Context) bool {

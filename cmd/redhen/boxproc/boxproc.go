@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 )
 
 // How long the parent process waits for a box to start and to stop, and how often it polls a
@@ -99,7 +100,7 @@ func (b *Box) waitUntilReady(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	for {
-		if _, err := api.GetBox.Get(ctx, b.Client); err == nil {
+		if _, err := boxapi.GetBox.Get(ctx, b.Client); err == nil {
 			return nil
 		}
 		select {

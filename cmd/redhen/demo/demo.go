@@ -23,7 +23,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/websites/siteapi"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/cmd/redhen/boxproc"
@@ -56,7 +57,7 @@ type demoCircle struct {
 	Config
 	boxes         []*boxproc.Box
 	savedSettings savedSettings
-	sites         []api.Site
+	sites         []siteapi.Site
 }
 
 // savedSettings holds the values that stay the same when a demo is restarted in the same directory.
@@ -83,7 +84,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		err = d.setUpCircle(ctx)
 	}
 	if err == nil {
-		d.sites, err = api.ListSites.Get(ctx, d.boxes[0].Client)
+		d.sites, err = siteapi.ListSites.Get(ctx, d.boxes[0].Client)
 	}
 	if err != nil {
 		return d.reportFailure(ctx, err)
@@ -175,7 +176,7 @@ func (d *demoCircle) setUpCircle(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
 	first := d.boxes[0]
-	me, err := api.GetBox.Get(ctx, first.Client)
+	me, err := boxapi.GetBox.Get(ctx, first.Client)
 	if err != nil {
 		return err
 	}
@@ -183,26 +184,26 @@ func (d *demoCircle) setUpCircle(ctx context.Context) error {
 		return d.waitForReplication(ctx)
 	}
 	fmt.Fprintf(d.Out, "Creating a circle of %d houses on this machine …\n", d.NumBoxes)
-	keeper := func(i int) api.KeeperCredentials {
-		return api.KeeperCredentials{Login: keeperLogin(i), FullName: i18n.Capitalize(keeperLogin(i)), Password: demoPassword}
+	keeper := func(i int) boxapi.KeeperCredentials {
+		return boxapi.KeeperCredentials{Login: keeperLogin(i), FullName: i18n.Capitalize(keeperLogin(i)), Password: demoPassword}
 	}
-	if err := api.CreateCircle.Run(ctx, first.Client, api.CreateCircleRequest{CircleName: "Demo", HouseName: houseName(0), BoxName: boxName(0), KeeperCredentials: keeper(0)}); err != nil {
+	if err := boxapi.CreateCircle.Run(ctx, first.Client, boxapi.CreateCircleRequest{CircleName: "Demo", HouseName: houseName(0), BoxName: boxName(0), KeeperCredentials: keeper(0)}); err != nil {
 		return err
 	}
 	for i, b := range d.boxes[1:] {
-		t, err := api.InviteBox.Call(ctx, first.Client, api.InviteBoxRequest{AutoApprove: true})
+		t, err := boxapi.InviteBox.Call(ctx, first.Client, boxapi.InviteBoxRequest{AutoApprove: true})
 		if err != nil {
 			return err
 		}
-		join := api.JoinRequest{TicketText: t.Text, HouseName: houseName(i + 1), BoxName: boxName(i + 1), KeeperCredentials: keeper(i + 1)}
-		if err := api.JoinCircle.Run(ctx, b.Client, join, func(api.JoinProgress) {}); err != nil {
+		join := boxapi.JoinRequest{TicketText: t.Text, HouseName: houseName(i + 1), BoxName: boxName(i + 1), KeeperCredentials: keeper(i + 1)}
+		if err := boxapi.JoinCircle.Run(ctx, b.Client, join, func(boxapi.JoinProgress) {}); err != nil {
 			return err
 		}
 	}
-	if _, err := api.AddAccount.Call(ctx, first.Client, api.AddAccountRequest{Login: demoUserLogin, FullName: "Robin", Password: demoPassword}); err != nil {
+	if _, err := boxapi.AddAccount.Call(ctx, first.Client, boxapi.AddAccountRequest{Login: demoUserLogin, FullName: "Robin", Password: demoPassword}); err != nil {
 		return err
 	}
-	device, err := api.AddAppPassword.Call(ctx, first.Client, api.AddAppPasswordRequest{Login: demoUserLogin, Label: "file managers"})
+	device, err := boxapi.AddAppPassword.Call(ctx, first.Client, boxapi.AddAppPasswordRequest{Login: demoUserLogin, Label: "file managers"})
 	if err != nil {
 		return err
 	}
@@ -250,7 +251,7 @@ func keeperLogin(i int) string {
 func (d *demoCircle) waitForReplication(ctx context.Context) error {
 	var last status.Report
 	for {
-		r, err := api.GetStatus.Get(ctx, d.boxes[0].Client)
+		r, err := boxapi.GetStatus.Get(ctx, d.boxes[0].Client)
 		if err == nil {
 			last = r
 		}

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"redhen/appliance/feature/websites/siteapi"
 	"redhen/appliance/feature/websites/templates"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
@@ -31,7 +32,7 @@ func (d *demoCircle) publishSites(ctx context.Context) error {
 			err = d.publishSite(ctx, choirSiteTitle, pages)
 		}
 		if err == nil {
-			_, err = api.SetSiteAudience.Call(ctx, d.boxes[0].Client, api.SetAudienceRequest{Site: choirSiteTitle, As: demoUserLogin, Audience: "everybody"})
+			_, err = siteapi.SetSiteAudience.Call(ctx, d.boxes[0].Client, siteapi.SetAudienceRequest{Site: choirSiteTitle, As: demoUserLogin, Audience: "everybody"})
 		}
 		return err
 	})
@@ -60,7 +61,7 @@ func (d *demoCircle) publishApp(ctx context.Context) error {
 // newly started boxes have not yet agreed on a data format version that supports websites.
 func (d *demoCircle) publishSite(ctx context.Context, title string, files fs.FS) error {
 	for {
-		_, err := d.boxes[0].PublishFolder(ctx, title, demoUserLogin, "", files)
+		_, err := siteapi.PublishFolder(ctx, d.boxes[0].Client, title, demoUserLogin, "", files)
 		if apiErr, ok := errors.AsType[*api.Error](err); !ok || apiErr.Message != space.ExplainError(space.ErrBoxOutdated).String() {
 			return err
 		}

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/status"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/provision/sleep"
@@ -43,7 +43,7 @@ func (s *scenario) runCLI(ctx context.Context, box *boxproc.Box, input string, r
 func (s *scenario) pairBox(ctx context.Context, inviter, joiner *boxproc.Box, names houseNames) error {
 	ctx, cancel := context.WithTimeout(ctx, pairingTimeout)
 	defer cancel()
-	var t api.Ticket
+	var t boxapi.Ticket
 	if err := s.runCLI(ctx, inviter, "", &t, "invite", "box"); err != nil {
 		return err
 	}
@@ -69,9 +69,9 @@ func (s *scenario) pairBox(ctx context.Context, inviter, joiner *boxproc.Box, na
 // approveJoin waits until the named box asks to join the circle, and approves the request at
 // inviter. It returns the verification words that inviter displayed, which people compare between
 // the two boxes to authenticate the pairing.
-func (s *scenario) approveJoin(ctx context.Context, inviter *boxproc.Box, name string) ([]api.VerificationWord, error) {
+func (s *scenario) approveJoin(ctx context.Context, inviter *boxproc.Box, name string) ([]boxapi.VerificationWord, error) {
 	for {
-		var inv api.InviteList
+		var inv boxapi.InviteList
 		if err := s.runCLI(ctx, inviter, "", &inv, "invite", "--pending"); err != nil {
 			return nil, err
 		}
@@ -89,9 +89,9 @@ func (s *scenario) approveJoin(ctx context.Context, inviter *boxproc.Box, name s
 // checkVerificationWords checks that steps, the JSON output of "redhen join", contains the same
 // verification words as the inviting box displayed. People compare these words to authenticate the
 // pairing of two boxes.
-func checkVerificationWords(steps []byte, words []api.VerificationWord) error {
+func checkVerificationWords(steps []byte, words []boxapi.VerificationWord) error {
 	for lines := json.NewDecoder(bytes.NewReader(steps)); ; {
-		var step api.JoinProgress
+		var step boxapi.JoinProgress
 		err := lines.Decode(&step)
 		if errors.Is(err, io.EOF) {
 			return errors.New("the joining box showed no verification words")
@@ -99,7 +99,7 @@ func checkVerificationWords(steps []byte, words []api.VerificationWord) error {
 		if err != nil {
 			return fmt.Errorf("read what join showed: %w", err)
 		}
-		if step.Stage == api.StageWaiting {
+		if step.Stage == boxapi.StageWaiting {
 			if !slices.Equal(step.VerificationWords, words) || len(words) != 4 {
 				return fmt.Errorf("the boxes showed different verification words: %v and %v", step.VerificationWords, words)
 			}

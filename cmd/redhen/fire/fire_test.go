@@ -17,7 +17,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/status"
 	"redhen/cmd/redhen/boxproc"
 )
@@ -66,20 +66,20 @@ func TestWriteLedger_KeepsHighestCopyCount(t *testing.T) {
 }
 
 func TestCheckVerificationWords_RejectsMismatch(t *testing.T) {
-	words := []api.VerificationWord{{Text: "a"}, {Text: "b"}, {Text: "c"}, {Text: "d"}}
-	lines := func(steps ...api.JoinProgress) []byte {
+	words := []boxapi.VerificationWord{{Text: "a"}, {Text: "b"}, {Text: "c"}, {Text: "d"}}
+	lines := func(steps ...boxapi.JoinProgress) []byte {
 		var b strings.Builder
 		for _, s := range steps {
 			json.NewEncoder(&b).Encode(s)
 		}
 		return []byte(b.String())
 	}
-	good := lines(api.JoinProgress{Stage: api.StageConnecting}, api.JoinProgress{Stage: api.StageWaiting, VerificationWords: words}, api.JoinProgress{Done: true})
+	good := lines(boxapi.JoinProgress{Stage: boxapi.StageConnecting}, boxapi.JoinProgress{Stage: boxapi.StageWaiting, VerificationWords: words}, boxapi.JoinProgress{Done: true})
 	if err := checkVerificationWords(good, words); err != nil {
 		t.Errorf("same words: %v", err)
 	}
-	other := lines(api.JoinProgress{Stage: api.StageWaiting, VerificationWords: words[:3]}, api.JoinProgress{Done: true})
-	for _, bad := range [][]byte{other, lines(api.JoinProgress{Done: true}), []byte("{"), nil} {
+	other := lines(boxapi.JoinProgress{Stage: boxapi.StageWaiting, VerificationWords: words[:3]}, boxapi.JoinProgress{Done: true})
+	for _, bad := range [][]byte{other, lines(boxapi.JoinProgress{Done: true}), []byte("{"), nil} {
 		if checkVerificationWords(bad, words) == nil {
 			t.Errorf("no alarm for %q", bad)
 		}

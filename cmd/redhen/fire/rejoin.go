@@ -11,8 +11,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"redhen/appliance/feature/maintenance"
 	"redhen/appliance/feature/maintenance/drill"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/provision/sleep"
 )
@@ -65,7 +66,7 @@ func (s *scenario) partitionHouses(ctx context.Context) (cancelDrill func(), err
 	ctx, cancelDrill = context.WithCancel(ctx)
 	silent, ended := make(chan struct{}), make(chan error, 1)
 	go func() {
-		_, err := api.RunDrill.Call(ctx, s.boxB.Client, api.DrillRequest{HouseName: houseA.houseName, KeeperLogin: houseB.keeperLogin, Password: testPassword}, func(step api.DrillProgress) {
+		_, err := maintenance.RunDrill.Call(ctx, s.boxB.Client, maintenance.DrillRequest{HouseName: houseA.houseName, KeeperLogin: houseB.keeperLogin, Password: testPassword}, func(step maintenance.DrillProgress) {
 			if step.Stage == drill.StageOffline {
 				close(silent)
 			}
@@ -136,9 +137,9 @@ func (s *scenario) waitForRejoinRequest(ctx context.Context, name string) error 
 	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	for {
-		var inv api.InviteList
+		var inv boxapi.InviteList
 		err := s.runCLI(ctx, s.boxB, "", &inv, "invite", "--pending")
-		if slices.ContainsFunc(inv.PendingBoxes, func(w api.PendingBox) bool { return w.BoxName == name && w.IsRejoining }) {
+		if slices.ContainsFunc(inv.PendingBoxes, func(w boxapi.PendingBox) bool { return w.BoxName == name && w.IsRejoining }) {
 			return nil
 		}
 		if sleep.For(ctx, pollInterval) != nil {

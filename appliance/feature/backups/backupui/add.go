@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"slices"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/backups/backupapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 )
@@ -14,7 +14,7 @@ func (p *Pages) handleAddFolder(q *page.Request, f *page.Form) error {
 	if q.R.Method != http.MethodPost || !f.Require("backup-folder") {
 		return show(f)
 	}
-	added, err := page.Do(q, api.AddBackupDirectory, api.BackupRequest{Dir: f.Get("backup-folder")})
+	added, err := page.Do(q, backupapi.AddBackupDirectory, backupapi.BackupRequest{Dir: f.Get("backup-folder")})
 	if err != nil {
 		return q.RenderFormError(f, err, show, "password")
 	}
@@ -26,18 +26,18 @@ func (p *Pages) handleAddFolder(q *page.Request, f *page.Form) error {
 // whether to erase it if that is necessary.
 func (p *Pages) handleAddDisk(q *page.Request, f *page.Form) error {
 	if q.R.Method == http.MethodPost {
-		added, err := page.Do(q, api.AddBackupDisk, api.AddBackupDiskRequest{ID: f.Get("volume"), Erase: f.Get("erase") != ""})
+		added, err := page.Do(q, backupapi.AddBackupDisk, backupapi.AddBackupDiskRequest{ID: f.Get("volume"), Erase: f.Get("erase") != ""})
 		if err == nil {
 			return p.finishAdding(q, added)
 		} else if !f.SetError(err, "password") {
 			return err
 		}
 	}
-	disks, err := page.Get(q, api.ListBackupDisks)
+	disks, err := page.Get(q, backupapi.ListBackupDisks)
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(disks, func(d api.BackupDisk) bool { return d.ID == f.Get("volume") })
+	i := slices.IndexFunc(disks, func(d backupapi.BackupDisk) bool { return d.ID == f.Get("volume") })
 	if i < 0 {
 		return render(q, "backup-disks", q.Translate("backups.disk"), f, disks)
 	}
@@ -49,7 +49,7 @@ func (p *Pages) handleAddDisk(q *page.Request, f *page.Form) error {
 }
 
 // finishAdding leads to the sheet with the code if nobody has saved it yet.
-func (p *Pages) finishAdding(q *page.Request, added api.BackupCode) error {
+func (p *Pages) finishAdding(q *page.Request, added backupapi.BackupCode) error {
 	to, flash := Path, page.Flash{Text: q.Translate("backups.added")}
 	if p.Service.CodeState() != status.BackupCodeSaved {
 		to = sheetPath(q, added)

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"redhen/appliance/feature/backups/backup"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/backups/backupapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 )
@@ -65,9 +65,9 @@ func (p *Pages) Routes() page.Routes {
 
 // actionCards returns a card for each pairing whose pictures the user has to compare.
 func actionCards(q *page.Request, _ status.Report) (cards []page.ActionCard) {
-	list, _ := page.Get(q, api.ListBackupPartners) // refused to the keepers of other boxes
+	list, _ := page.Get(q, backupapi.ListBackupPartners) // refused to the keepers of other boxes
 	for _, p := range list.Pairings {
-		if p.Stage == api.PairingComparing {
+		if p.Stage == backupapi.PairingComparing {
 			cards = append(cards, page.ActionCard{Key: "backup " + p.ID, IsPinned: true, Heading: q.Translate("backups.pairing.card"), Text: p.Message, ButtonPath: pairingPath + p.ID, ButtonLabel: q.Translate("home.waiting.link")})
 		}
 	}
@@ -77,7 +77,7 @@ func actionCards(q *page.Request, _ status.Report) (cards []page.ActionCard) {
 // overviewBody is the template data of the page that lists all backups.
 type overviewBody struct {
 	Targets                                  []targetRow
-	Pairings                                 []api.BackupPairing
+	Pairings                                 []backupapi.BackupPairing
 	Stored                                   []storedRow
 	IsCodeUnsaved, HasUSBDisks, KeepsThisBox bool
 }
@@ -120,8 +120,8 @@ func (p *Pages) loadOverview(q *page.Request) (overviewBody, error) {
 	if !body.KeepsThisBox {
 		return body, nil
 	}
-	list, err := page.Get(q, api.ListBackupPartners)
-	body.Pairings = slices.DeleteFunc(list.Pairings, func(p api.BackupPairing) bool { return !p.IsOpen() })
+	list, err := page.Get(q, backupapi.ListBackupPartners)
+	body.Pairings = slices.DeleteFunc(list.Pairings, func(p backupapi.BackupPairing) bool { return !p.IsOpen() })
 	for _, b := range list.Stored {
 		body.Stored = append(body.Stored, describeStored(q, b))
 	}
@@ -147,7 +147,7 @@ func (p *Pages) handleCheck(q *page.Request, f *page.Form) error {
 func (p *Pages) handleRemove(q *page.Request, f *page.Form) error {
 	t, err := p.Service.Find(f.Get("target"))
 	if err == nil {
-		err = page.Run(q, api.RemoveBackup, api.BackupRequest{Target: t.ID})
+		err = page.Run(q, backupapi.RemoveBackup, backupapi.BackupRequest{Target: t.ID})
 	}
 	if q.IsUnconfirmed(err) {
 		return confirm(q, f, q.Translate("backups.remove.ask", "name", t.Name), q.Translate("backups.remove.text"), "backups.remove", Path)
@@ -157,13 +157,13 @@ func (p *Pages) handleRemove(q *page.Request, f *page.Form) error {
 
 // handlePrune lets a folder or disk delete old backups, or all but the newest.
 func (p *Pages) handlePrune(q *page.Request, f *page.Form) error {
-	in, textKey := api.BackupRequest{Target: f.Get("target"), KeepsOnlyNewest: f.Get("newest") != ""}, "backups.prune.own"
+	in, textKey := backupapi.BackupRequest{Target: f.Get("target"), KeepsOnlyNewest: f.Get("newest") != ""}, "backups.prune.own"
 	if in.KeepsOnlyNewest {
 		textKey = "backups.prune.all"
 	}
 	t, err := p.Service.Find(in.Target)
 	if err == nil {
-		err = page.Run(q, api.PruneBackup, in)
+		err = page.Run(q, backupapi.PruneBackup, in)
 	}
 	if q.IsUnconfirmed(err) {
 		return confirm(q, f, q.Translate("backups.prune.title", "name", t.Name), q.Translate(textKey), "backups.prune", Path)

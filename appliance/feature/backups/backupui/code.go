@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"redhen/appliance/circle"
+	"redhen/appliance/feature/backups/backupapi"
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
@@ -27,7 +28,7 @@ type sheet struct {
 }
 
 // sheetPath returns the path at which the user can see a code for a while.
-func sheetPath(q *page.Request, code api.BackupCode) string {
+func sheetPath(q *page.Request, code backupapi.BackupCode) string {
 	return codePath + "/" + q.FlashStore.Put(q.UserSession.Account, sheet{Code: code.Code}, sheetLifetime)
 }
 
@@ -35,7 +36,7 @@ func sheetPath(q *page.Request, code api.BackupCode) string {
 // the code yet and the caller has entered their password.
 func (p *Pages) pathAfterPairing(q *page.Request, by api.Caller) string {
 	if p.Service.CodeState() != status.BackupCodeSaved {
-		if code, err := api.GetBackupCode.Do(q.R.Context(), q.Operations, by, api.BackupRequest{}); err == nil {
+		if code, err := backupapi.GetBackupCode.Do(q.R.Context(), q.Operations, by, backupapi.BackupRequest{}); err == nil {
 			return sheetPath(q, code)
 		}
 	}
@@ -61,11 +62,11 @@ func (p *Pages) keeperCards(q *page.Request, r status.Report) []page.ActionCard 
 
 // handleCode asks for the password, and then shows the code or replaces it.
 func handleCode(q *page.Request, f *page.Form) error {
-	in, titleKey, textKey := api.BackupRequest{ReplacesCode: f.Get("replace") != ""}, "backups.code.show", "backups.code.show.text"
+	in, titleKey, textKey := backupapi.BackupRequest{ReplacesCode: f.Get("replace") != ""}, "backups.code.show", "backups.code.show.text"
 	if in.ReplacesCode {
 		titleKey, textKey = "backups.code.new", "backups.code.new.text"
 	}
-	code, err := page.Do(q, api.GetBackupCode, in)
+	code, err := page.Do(q, backupapi.GetBackupCode, in)
 	switch {
 	case q.IsUnconfirmed(err):
 		return confirm(q, f, q.Translate(titleKey), q.Translate(textKey), "lock.continue", Path)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"redhen/appliance/feature/backups/backupapi"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/i18n/userinput"
@@ -32,9 +33,9 @@ func suggestQuota(q *page.Request, wanted, room int64) string {
 // handleInvite offers room to a friend. If the field "restore" names a stored backup, it instead
 // invites that partner's new box.
 func handleInvite(q *page.Request, f *page.Form) error {
-	in := api.InviteBackupPartnerRequest{WantsRoom: f.Get("mutual") != "", Restore: f.Get("restore")}
+	in := backupapi.InviteBackupPartnerRequest{WantsRoom: f.Get("mutual") != "", Restore: f.Get("restore")}
 	if in.QuotaBytes = f.ParseField("quota", userinput.Size); q.R.Method == http.MethodPost && !f.Failed() {
-		invitation, err := page.Do(q, api.InviteBackupPartner, in)
+		invitation, err := page.Do(q, backupapi.InviteBackupPartner, in)
 		if err == nil {
 			q.Redirect(pairingPath + invitation.ID + "?link=" + q.FlashStore.Put(q.UserSession.Account, invitation, 24*time.Hour))
 			return nil
@@ -42,7 +43,7 @@ func handleInvite(q *page.Request, f *page.Form) error {
 			return err
 		}
 	}
-	list, err := page.Get(q, api.ListBackupPartners)
+	list, err := page.Get(q, backupapi.ListBackupPartners)
 	if err != nil {
 		return err
 	}
@@ -84,7 +85,7 @@ func handleAccept(q *page.Request, f *page.Form) error {
 		q.Redirect("/p#" + t.Text())
 		return nil
 	}
-	pairing, err := page.Do(q, api.JoinBackupPartner, api.JoinBackupPartnerRequest{Link: f.Get("ticket"), Address: f.Get("partner-address")})
+	pairing, err := page.Do(q, backupapi.JoinBackupPartner, backupapi.JoinBackupPartnerRequest{Link: f.Get("ticket"), Address: f.Get("partner-address")})
 	if err != nil {
 		return q.RenderFormError(f, err, func(f *page.Form) error { return renderAccept(q, f) }, "ticket")
 	}
@@ -94,7 +95,7 @@ func handleAccept(q *page.Request, f *page.Form) error {
 
 // pairingBody is the template data of the page that both sides of a pairing see.
 type pairingBody struct {
-	api.BackupPairing
+	backupapi.BackupPairing
 	Form       *page.Form
 	RoomBytes  int64
 	Link       page.CopyableText // set while the inviter's page shows the invitation
@@ -104,15 +105,15 @@ type pairingBody struct {
 
 // loadPairing returns the pairing whose ID is in the path. Its stage is empty if there is none.
 func loadPairing(q *page.Request, f *page.Form) (pairingBody, error) {
-	list, err := page.Get(q, api.ListBackupPartners)
+	list, err := page.Get(q, backupapi.ListBackupPartners)
 	body := pairingBody{Form: f, RoomBytes: list.RoomBytes}
-	if i := slices.IndexFunc(list.Pairings, func(p api.BackupPairing) bool { return p.ID == q.R.PathValue("id") }); i >= 0 {
+	if i := slices.IndexFunc(list.Pairings, func(p backupapi.BackupPairing) bool { return p.ID == q.R.PathValue("id") }); i >= 0 {
 		body.BackupPairing, body.ExpiryText = list.Pairings[i], q.FormatTime(list.Pairings[i].Expires)
 	}
 	if !f.Failed() {
 		f.Values["quota"] = suggestQuota(q, cmp.Or(body.QuotaBytes, defaultQuota), list.RoomBytes)
 	}
-	if invitation, ok := page.GetFlash[api.BackupInvitation](q.FlashStore, q.UserSession.Account, f.Get("link")); ok && invitation.ID == body.ID {
+	if invitation, ok := page.GetFlash[backupapi.BackupInvitation](q.FlashStore, q.UserSession.Account, f.Get("link")); ok && invitation.ID == body.ID {
 		code, err := qr.Encode(invitation.Link)
 		if err != nil {
 			return body, err
@@ -134,7 +135,7 @@ func (p *Pages) handlePairing(q *page.Request, f *page.Form) error {
 			title = q.Translate("backups.help-restore", "name", cmp.Or(body.PartnerName, q.Translate("backups.friend")))
 		}
 		return q.Render("backup-pairing", page.Page{Title: title, ActiveTab: "more", ExtraStylesheet: stylesheet, AutoUpdates: true, Form: f, Body: body})
-	case body.Stage == api.PairingDone:
+	case body.Stage == backupapi.PairingDone:
 		approver, _ := page.GetFlash[api.Caller](q.FlashStore, q.UserSession.Account, f.Get("confirmed"))
 		q.RedirectFlash(p.pathAfterPairing(q, approver), page.Flash{Text: body.Message})
 	default:
@@ -152,15 +153,15 @@ func handleLivePairing(q *page.Request) error {
 
 // handlePairingAnswer approves or cancels a pairing.
 func (p *Pages) handlePairingAnswer(q *page.Request, f *page.Form) error {
-	id := api.BackupPartnerRequest{ID: q.R.PathValue("id")}
+	id := backupapi.BackupPartnerRequest{ID: q.R.PathValue("id")}
 	if f.Get("say") != "yes" {
-		return finish(q, Path, "invite.revoked", page.Run(q, api.CancelBackupPairing, id))
+		return finish(q, Path, "invite.revoked", page.Run(q, backupapi.CancelBackupPairing, id))
 	}
 	returnBytes := f.ParseField("quota", userinput.Size)
 	if f.Failed() {
 		return p.handlePairing(q, f)
 	}
-	switch err := page.Run(q, api.ApproveBackupPairing, api.ApproveBackupPairingRequest{BackupPartnerRequest: id, ReturnBytes: returnBytes}); {
+	switch err := page.Run(q, backupapi.ApproveBackupPairing, backupapi.ApproveBackupPairingRequest{BackupPartnerRequest: id, ReturnBytes: returnBytes}); {
 	case q.IsUnconfirmed(err):
 		return confirm(q, f, q.Translate("backups.pairing.confirm"), q.Translate("backups.pairing.confirm.text"), "admit.button", q.R.URL.Path)
 	case err != nil:

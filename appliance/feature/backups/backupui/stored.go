@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"slices"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/backups/backupapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/i18n/userinput"
 )
@@ -13,13 +13,13 @@ const storedPath = Path + "/stored/"
 
 // storedRow is the template data of the backups that this box stores for a friend.
 type storedRow struct {
-	api.StoredBackup
+	backupapi.StoredBackup
 	LastText   string
 	FailedSize string // empty unless failed runs fill the storage
 	Bar        page.StorageBar
 }
 
-func describeStored(q *page.Request, b api.StoredBackup) storedRow {
+func describeStored(q *page.Request, b backupapi.StoredBackup) storedRow {
 	usage := q.Translate("backups.stored.usage", "used", q.Translator.FormatBytes(b.Bytes), "total", q.Translator.FormatBytes(b.QuotaBytes))
 	row := storedRow{StoredBackup: b, LastText: q.Translate("backups.stored.none"), Bar: page.NewStorageBar(b.Bytes, b.QuotaBytes, usage)}
 	if b.FailedRunBytes > 0 {
@@ -33,8 +33,8 @@ func describeStored(q *page.Request, b api.StoredBackup) storedRow {
 
 // handleStored shows the backups of one friend, and performs the action in the field "do".
 func handleStored(q *page.Request, f *page.Form) error {
-	list, err := page.Get(q, api.ListBackupPartners)
-	i := slices.IndexFunc(list.Stored, func(b api.StoredBackup) bool { return b.ID == q.R.PathValue("id") })
+	list, err := page.Get(q, backupapi.ListBackupPartners)
+	i := slices.IndexFunc(list.Stored, func(b backupapi.StoredBackup) bool { return b.ID == q.R.PathValue("id") })
 	if err != nil || i < 0 {
 		return finish(q, Path, "backups.no-such-partner", err)
 	}
@@ -42,19 +42,19 @@ func handleStored(q *page.Request, f *page.Form) error {
 	show := func(f *page.Form) error {
 		return render(q, "backup-stored", q.Translate("backups.stored.title", "name", b.Name), f, describeStored(q, b))
 	}
-	in := api.UpdateStoredBackupRequest{BackupPartnerRequest: api.BackupPartnerRequest{ID: b.ID}}
+	in := backupapi.UpdateStoredBackupRequest{BackupPartnerRequest: backupapi.BackupPartnerRequest{ID: b.ID}}
 	switch action := f.Get("do"); {
 	case q.R.Method != http.MethodPost:
 		f.Values["quota"] = userinput.Format(q.Translator, b.QuotaBytes, userinput.Gigabyte)
 		return show(f)
 	case action == "stop":
-		if err = page.Run(q, api.StopStoringBackup, in.BackupPartnerRequest); q.IsUnconfirmed(err) {
+		if err = page.Run(q, backupapi.StopStoringBackup, in.BackupPartnerRequest); q.IsUnconfirmed(err) {
 			return confirm(q, f, q.Translate("backups.stop.ask", "name", b.Name), q.Translate("backups.stop.text", "name", b.Name), "backups.stop.button", here)
 		}
 		return finish(q, Path, "backups.stop.done", err)
 	case action == "prune":
 		in.ConfirmPruning = true
-		if err = page.Run(q, api.UpdateStoredBackup, in); q.IsUnconfirmed(err) {
+		if err = page.Run(q, backupapi.UpdateStoredBackup, in); q.IsUnconfirmed(err) {
 			return confirm(q, f, q.Translate("backups.prune.ask", "name", b.Name), q.Translate("backups.prune.text", "name", b.Name), "backups.prune", here)
 		}
 		return finish(q, here, "backups.prune.done", err)
@@ -67,7 +67,7 @@ func handleStored(q *page.Request, f *page.Form) error {
 	if in.KeepEverything = &b.KeepsEverything; quota != b.QuotaBytes {
 		in.QuotaBytes = &quota
 	}
-	if err := page.Run(q, api.UpdateStoredBackup, in); err != nil {
+	if err := page.Run(q, backupapi.UpdateStoredBackup, in); err != nil {
 		return q.RenderFormError(f, err, show, "password")
 	}
 	return finish(q, here, "lock.saved", nil)

@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"time"
 
+	"redhen/appliance/feature/backups/backupapi"
 	"redhen/appliance/feature/backups/rebuild"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
@@ -41,14 +42,14 @@ func (p Pages) Routes() page.Routes {
 
 // fetchView is the template data of the user's last fetch.
 type fetchView struct {
-	api.BackupFetch
+	backupapi.BackupFetch
 	DateText, FolderURL string
 	// RestoreDate is the date of a restore that has lost files. It is empty if there was none.
 	RestoreDate string
 }
 
 func (p Pages) view(q *page.Request) (fetchView, error) {
-	f, err := page.Do(q, api.GetBackupFetch, api.UserRequest{})
+	f, err := page.Do(q, backupapi.GetBackupFetch, api.UserRequest{})
 	folder := url.URL{Path: "/files/" + q.UserSession.LoginName + f.Folder}
 	zone := p.LocalTime().Location()
 	v := fetchView{BackupFetch: f, DateText: q.Translator.FormatDate(f.BackupTime.In(zone)), FolderURL: folder.EscapedPath()}
@@ -94,7 +95,7 @@ func (p Pages) handleStart(q *page.Request, f *page.Form) error {
 		// On a box with a slow clock, the restore has the very time of its backup.
 		before = restore.RestoredAt.Add(time.Millisecond).In(before.Location())
 	}
-	if err := page.Run(q, api.StartBackupFetch, api.BackupFetchRequest{Path: f.Get("folder"), Before: before}); err != nil {
+	if err := page.Run(q, backupapi.StartBackupFetch, backupapi.BackupFetchRequest{Path: f.Get("folder"), Before: before}); err != nil {
 		return q.RenderFormError(f, err, func(f *page.Form) error { return p.render(q, f) })
 	}
 	q.Redirect(pagePath)

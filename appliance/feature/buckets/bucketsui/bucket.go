@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"redhen/appliance/feature/buckets/bucket"
+	"redhen/appliance/feature/buckets/bucketapi"
 	"redhen/appliance/files/rewind"
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
@@ -104,33 +104,33 @@ func (p *Pages) describeBackup(q *page.Request, b bucket.Bucket) string {
 var lineBreaks = regexp.MustCompile(`[\r\n][\s\pZ]*`)
 
 func (p *Pages) applyBucketForm(q *page.Request, f *page.Form) error {
-	in := api.BucketRequest{Bucket: q.R.PathValue("bucket")}
+	in := bucketapi.BucketRequest{Bucket: q.R.PathValue("bucket")}
 	next := Path + "/" + in.Bucket
 	switch action := f.Get("what"); action {
 	case "protect", "unprotect":
-		op := api.ProtectBucket
+		op := bucketapi.ProtectBucket
 		op.NeedsPassword = action == "unprotect"
-		return redirectIfDone(q, page.Run(q, op, api.ProtectBucketRequest{BucketRequest: in, On: action == "protect"}), next, "bucket.saved")
+		return redirectIfDone(q, page.Run(q, op, bucketapi.ProtectBucketRequest{BucketRequest: in, On: action == "protect"}), next, "bucket.saved")
 	case "public", "private", "unlist":
-		change := api.BucketPublicRequest{BucketRequest: in}
+		change := bucketapi.BucketPublicRequest{BucketRequest: in}
 		if action == "public" { // an empty field gives the empty prefix, but an empty line does not
 			change.Prefixes, change.IsListable = lineBreaks.Split(f.Get("prefixes"), -1), f.Get("listable") != ""
 		} else if action == "unlist" {
 			change.Prefixes = p.Buckets.Local(in.Bucket).PublicPrefixes
 		}
-		return redirectIfDone(q, page.Run(q, api.SetBucketPublic, change), next, "bucket.saved")
+		return redirectIfDone(q, page.Run(q, bucketapi.SetBucketPublic, change), next, "bucket.saved")
 	case "cors":
-		return redirectIfDone(q, page.Run(q, api.SetBucketCORS, api.BucketCORSRequest{BucketRequest: in, Origins: []string{f.Get("origins")}}), next, "bucket.saved")
+		return redirectIfDone(q, page.Run(q, bucketapi.SetBucketCORS, bucketapi.BucketCORSRequest{BucketRequest: in, Origins: []string{f.Get("origins")}}), next, "bucket.saved")
 	case "purge":
-		return redirectIfDone(q, page.Run(q, api.PurgeBucketHistory, in), next, "bucket.purged")
+		return redirectIfDone(q, page.Run(q, bucketapi.PurgeBucketHistory, in), next, "bucket.purged")
 	case "delete":
-		return redirectIfDone(q, page.Run(q, api.DeleteBucket, in), Path, "bucket.deleted")
+		return redirectIfDone(q, page.Run(q, bucketapi.DeleteBucket, in), Path, "bucket.deleted")
 	case "member":
-		role := api.BucketMemberRequest{BucketRequest: in, MemberID: ident.AccountID(f.Get("who")), Role: f.Get("role")}
+		role := bucketapi.BucketMemberRequest{BucketRequest: in, MemberID: ident.AccountID(f.Get("who")), Role: f.Get("role")}
 		if role.MemberID == q.UserSession.Account {
 			next = Path // the user may be giving up access to the bucket's page
 		}
-		return redirectIfDone(q, page.Run(q, api.SetBucketRole, role), next, "bucket.saved")
+		return redirectIfDone(q, page.Run(q, bucketapi.SetBucketRole, role), next, "bucket.saved")
 	case "rollback":
 		return rollback(q, in.Bucket, f.Get("time"))
 	}
@@ -144,7 +144,7 @@ func rollback(q *page.Request, name, value string) error {
 	if err != nil {
 		return i18n.NewError("rewind.time.invalid")
 	}
-	result, err := page.Do(q, api.RollBackBucket, api.RollbackRequest{BucketRequest: api.BucketRequest{Bucket: name}, To: to})
+	result, err := page.Do(q, bucketapi.RollBackBucket, bucketapi.RollbackRequest{BucketRequest: bucketapi.BucketRequest{Bucket: name}, To: to})
 	if err != nil {
 		return err
 	}

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"redhen/appliance/feature/buckets/bucket"
+	"redhen/appliance/feature/buckets/bucketapi"
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
@@ -123,7 +123,7 @@ func canManage(b bucket.Bucket, user ident.AccountID) bool {
 // if there is no such key, or if a page has already shown it.
 func takeNewKey(q *page.Request) *page.CopyableText {
 	id := q.R.URL.Query().Get("new")
-	key, ok := page.GetFlash[api.AccessKey](q.FlashStore, q.UserSession.Account, id)
+	key, ok := page.GetFlash[bucketapi.AccessKey](q.FlashStore, q.UserSession.Account, id)
 	if !ok || q.R.Method != http.MethodGet {
 		return nil
 	}
@@ -142,14 +142,14 @@ func endpoint(q *page.Request) string {
 func (p *Pages) applyListForm(q *page.Request, f *page.Form) error {
 	switch f.Get("what") {
 	case "create":
-		err := page.Run(q, api.CreateBucket, api.CreateBucketRequest{Name: f.Get("name"), IsUnprotected: f.Get("protected") == ""})
+		err := page.Run(q, bucketapi.CreateBucket, bucketapi.CreateBucketRequest{Name: f.Get("name"), IsUnprotected: f.Get("protected") == ""})
 		return redirectIfDone(q, err, Path, "bucket.created")
 	case "restore":
-		return redirectIfDone(q, page.Run(q, api.RestoreBucket, api.BucketRequest{Bucket: f.Get("bucket")}), Path, "bucket.restored")
+		return redirectIfDone(q, page.Run(q, bucketapi.RestoreBucket, bucketapi.BucketRequest{Bucket: f.Get("bucket")}), Path, "bucket.restored")
 	case "revoke":
-		return redirectIfDone(q, page.Run(q, api.RevokeAccessKey, api.RevokeAccessKeyRequest{ID: f.Get("key")}), Path, "bucket.key.revoked")
+		return redirectIfDone(q, page.Run(q, bucketapi.RevokeAccessKey, bucketapi.RevokeAccessKeyRequest{ID: f.Get("key")}), Path, "bucket.key.revoked")
 	case "key":
-		key, err := page.Do(q, api.CreateAccessKey, api.AccessKeyRequest{Bucket: f.Get("bucket"), Label: f.Get("label"), IsReadOnly: f.Get("read-only") != ""})
+		key, err := page.Do(q, bucketapi.CreateAccessKey, bucketapi.AccessKeyRequest{Bucket: f.Get("bucket"), Label: f.Get("label"), IsReadOnly: f.Get("read-only") != ""})
 		if err == nil {
 			q.Redirect(Path + "?new=" + q.FlashStore.Put(q.UserSession.Account, key, newKeyTTL))
 		}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"redhen/appliance/circle"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/provision/pair/qr"
 	"redhen/raftnode/fsm/circlestate"
@@ -51,7 +51,7 @@ func (p *Pages) handleCreateAppPassword(q *page.Request, f *page.Form) error {
 	if !f.Require("device") {
 		return rerender(f)
 	}
-	added, err := page.Do(q, api.AddAppPassword, api.AddAppPasswordRequest{
+	added, err := page.Do(q, boxapi.AddAppPassword, boxapi.AddAppPasswordRequest{
 		Label:          f.Get("device"),
 		WaitsForBackup: kind == kindPhone && f.Get("deletes") != "",
 		IsUnasked:      kind != kindPhone,
@@ -117,7 +117,7 @@ func (p *Pages) handleRevokeAppPassword(q *page.Request, f *page.Form) error {
 		q.Redirect("/me")
 		return nil
 	}
-	if err := page.Run(q, api.RemoveAppPassword, api.RemoveAppPasswordRequest{ID: f.Get("which")}); err != nil && !isRefusedWith(err, circlestate.NotFound) {
+	if err := page.Run(q, boxapi.RemoveAppPassword, boxapi.RemoveAppPasswordRequest{ID: f.Get("which")}); err != nil && !isRefusedWith(err, circlestate.NotFound) {
 		return err
 	}
 	q.RedirectFlash("/me", page.Flash{

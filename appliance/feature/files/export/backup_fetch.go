@@ -14,10 +14,10 @@ import (
 
 	"redhen/appliance/circle/spaceprovider"
 	"redhen/appliance/feature/backups/backup"
+	"redhen/appliance/feature/backups/backupapi"
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/feature/backups/rebuild"
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/text/collation"
@@ -39,7 +39,7 @@ type FetchRequest struct {
 
 // FetchState is the progress or the result of a fetch.
 type FetchState struct {
-	api.BackupFetch
+	backupapi.BackupFetch
 	Err error // the caller translates it into Failure
 }
 
@@ -71,7 +71,7 @@ func (f *Fetcher) Start(r FetchRequest) error {
 	if f.isBusy {
 		return i18n.Conflict("busy", "fetch.busy")
 	}
-	f.isBusy, f.states[r.User] = true, FetchState{BackupFetch: api.BackupFetch{IsRunning: true}}
+	f.isBusy, f.states[r.User] = true, FetchState{BackupFetch: backupapi.BackupFetch{IsRunning: true}}
 	f.requests <- r
 	return nil
 }

@@ -10,9 +10,10 @@ import (
 	"time"
 
 	"redhen/appliance/account/cookie"
+	"redhen/appliance/feature/files/fileapi"
 	"redhen/appliance/files/rewind"
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/provision/text/collation"
@@ -37,9 +38,9 @@ type rewindBody struct {
 	To, PreviewedAt     string          // the preview's times in RFC 3339
 	TimeText            string
 	Changes, Exceptions []rewind.Line
-	CalendarsURL        string            // the same preview with calendars and contacts included or left out
-	ChosenDevice        *api.AppPassword  // the device whose changes are undone, if it can be disconnected
-	Devices             []api.AppPassword // the other devices
+	CalendarsURL        string               // the same preview with calendars and contacts included or left out
+	ChosenDevice        *boxapi.AppPassword  // the device whose changes are undone, if it can be disconnected
+	Devices             []boxapi.AppPassword // the other devices
 
 	DeviceText                 string // says whose changes are undone, if only those of one device are
 	AllDevicesURL              string // the same preview for all devices
@@ -140,7 +141,7 @@ func (p pathRequest) folderName(dir string) string {
 }
 
 func (q rewindPage) addBursts(body *rewindBody, now time.Time) error {
-	bursts, err := page.Do(q.Request, api.ListBursts, api.PathRequest{Space: q.spaceName, Path: q.path})
+	bursts, err := page.Do(q.Request, fileapi.ListBursts, fileapi.PathRequest{Space: q.spaceName, Path: q.path})
 	for _, b := range bursts {
 		key, start := "rewind.burst", b.Start.In(q.zone)
 		if b.IsRewind {
@@ -166,7 +167,7 @@ func (q rewindPage) addPreview(body *rewindBody, params url.Values) error {
 		return err
 	}
 	r := rewind.Request{Path: q.path, To: to, IncludesCalendars: params.Has("calendars"), Device: catalog.DeviceID(params.Get("device"))}
-	preview, err := page.Do(q.Request, api.PreviewRewind, api.RewindRequest{Space: q.spaceName, Request: r})
+	preview, err := page.Do(q.Request, fileapi.PreviewRewind, fileapi.RewindRequest{Space: q.spaceName, Request: r})
 	if err != nil {
 		return err
 	}
@@ -183,8 +184,8 @@ func (q rewindPage) addPreview(body *rewindBody, params url.Values) error {
 	body.PeopleLosses = preview.PeopleLosses(q.Translator)
 	body.Withdrawals = preview.Withdrawals(q.Translator)
 	q.addDeviceChoices(body, preview)
-	body.Devices, err = page.Get(q.Request, api.ListAppPasswords)
-	if i := slices.IndexFunc(body.Devices, func(d api.AppPassword) bool { return d.ID == string(preview.Request.Device) }); i >= 0 {
+	body.Devices, err = page.Get(q.Request, boxapi.ListAppPasswords)
+	if i := slices.IndexFunc(body.Devices, func(d boxapi.AppPassword) bool { return d.ID == string(preview.Request.Device) }); i >= 0 {
 		body.ChosenDevice = new(body.Devices[i])
 		body.Devices = slices.Delete(body.Devices, i, i+1)
 	}
@@ -214,10 +215,10 @@ func (q rewindPage) addDeviceChoices(body *rewindBody, preview rewind.Preview) {
 // disconnectDevices revokes the app passwords that the form selects and that the user still has.
 func disconnectDevices(q *page.Request) error {
 	ids := q.R.PostForm["disconnect"]
-	devices, err := page.Get(q, api.ListAppPasswords)
+	devices, err := page.Get(q, boxapi.ListAppPasswords)
 	for _, d := range devices {
 		if err == nil && (slices.Contains(ids, d.ID) || slices.Contains(ids, "all")) {
-			err = page.Run(q, api.RemoveAppPassword, api.RemoveAppPasswordRequest{ID: d.ID})
+			err = page.Run(q, boxapi.RemoveAppPassword, boxapi.RemoveAppPasswordRequest{ID: d.ID})
 		}
 	}
 	return err

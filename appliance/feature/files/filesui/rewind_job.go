@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"redhen/appliance/feature/files/fileapi"
 	"redhen/appliance/files/rewind"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
@@ -19,7 +20,7 @@ type rewindProgress struct {
 	request rewind.Request
 	zone    *time.Location // of the user who started the rewind
 	isUndo  bool
-	api.RewindProgress
+	fileapi.RewindProgress
 }
 
 // rewindJobBody is the template data of the page that shows the progress and result of a rewind.
@@ -44,7 +45,7 @@ func (q rewindPage) job() *page.Job[rewindProgress] {
 // handleRewindAction starts a rewind or its undo, or dismisses the notice about a burst.
 func (q rewindPage) handleRewindAction(f *page.Form) (err error) {
 	if f.Get("what") == "dismiss" {
-		if err := page.Run(q.Request, api.DismissBursts, api.SpaceRequest{Space: q.spaceName}); err != nil {
+		if err := page.Run(q.Request, fileapi.DismissBursts, fileapi.SpaceRequest{Space: q.spaceName}); err != nil {
 			return err
 		}
 		return q.RedirectWithMessage(q.urlFor("/files", "/"), q.Translate("rewind.dismissed"))
@@ -65,7 +66,7 @@ func (q rewindPage) handleRewindAction(f *page.Form) (err error) {
 	if err := page.WithCommitTimeout(disconnectDevices)(new(*q.Request)); err != nil { // a copy, because its context ends with the call
 		return err
 	}
-	work, err := page.Do(q.Request, api.Rewind.Job(), api.RewindRequest{Space: q.spaceName, Request: r})
+	work, err := page.Do(q.Request, fileapi.Rewind.Job(), fileapi.RewindRequest{Space: q.spaceName, Request: r})
 	if err != nil {
 		return err
 	}
@@ -77,13 +78,13 @@ func (q rewindPage) handleRewindAction(f *page.Form) (err error) {
 }
 
 // startJob starts a rewind and waits briefly for its end. It returns false if another is running.
-func (q rewindPage) startJob(work api.Job[api.RewindProgress], r rewind.Request, isUndo bool) bool {
+func (q rewindPage) startJob(work api.Job[fileapi.RewindProgress], r rewind.Request, isUndo bool) bool {
 	job := q.job()
 	if last, _ := job.Snapshot(); last.Started && last.Err == nil && last.Progress.request == r {
 		return true // a second tap must not replace the result, which holds the undo
 	}
 	isStarted := job.Start(q.Request, rewindProgress{request: r, zone: q.zone, isUndo: isUndo}, func(ctx context.Context, report func(func(*rewindProgress))) error {
-		show := func(line api.RewindProgress) { report(func(p *rewindProgress) { p.RewindProgress = line }) }
+		show := func(line fileapi.RewindProgress) { report(func(p *rewindProgress) { p.RewindProgress = line }) }
 		last, err := work(ctx, show)
 		show(last)
 		return err

@@ -14,8 +14,8 @@ import (
 
 	"redhen/appliance/feature/services/preset"
 	"redhen/appliance/feature/services/service"
+	"redhen/appliance/feature/services/serviceapi"
 	"redhen/appliance/feature/services/settingtext"
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/i18n"
 	"redhen/appliance/i18n/userinput"
@@ -193,7 +193,7 @@ func (p *Pages) handleForm(q *page.Request, s service.Service) error {
 			f.Values[name] = value
 		}
 	}
-	in := api.ProgramRequest{Service: cmp.Or(s.Name, strings.ToLower(f.Get("service"))), IsUpdate: s.IsHosted(), ProgramSettings: parseSettings(q, f, before)}
+	in := serviceapi.ProgramRequest{Service: cmp.Or(s.Name, strings.ToLower(f.Get("service"))), IsUpdate: s.IsHosted(), ProgramSettings: parseSettings(q, f, before)}
 	if !s.IsHosted() {
 		in.Preset, in.Audience = f.Get("preset"), f.Get("audience")
 		f.Require("service")
@@ -209,7 +209,7 @@ func (p *Pages) handleForm(q *page.Request, s service.Service) error {
 }
 
 // start begins an installation or an update, and redirects to its progress.
-func (p *Pages) start(q *page.Request, f *page.Form, in api.ProgramRequest, archive *multipart.Part) (err error) {
+func (p *Pages) start(q *page.Request, f *page.Form, in serviceapi.ProgramRequest, archive *multipart.Part) (err error) {
 	if in.IsUpdate && archive == nil && in.Image == "" {
 		return update(q, in.Service, in.ProgramSettings, "services.saved")
 	}
@@ -219,12 +219,12 @@ func (p *Pages) start(q *page.Request, f *page.Form, in api.ProgramRequest, arch
 	}
 	i := &installation{user: q.UserSession.Account, service: in.Service, values: maps.Clone(f.Values)}
 	delete(i.values, "registry-password")
-	keepLast := func(state *api.ProgramProgress, line api.ProgramProgress) { *state = line }
+	keepLast := func(state *serviceapi.ProgramProgress, line serviceapi.ProgramProgress) { *state = line }
 	if archive != nil {
 		in.Image = archive.FileName()
-		err = page.StartStream(q, api.UploadProgram, api.NewUploadProgramRequest(in, archive), &i.job, api.ProgramProgress{}, keepLast)
+		err = page.StartStream(q, serviceapi.UploadProgram, serviceapi.NewUploadProgramRequest(in, archive), &i.job, serviceapi.ProgramProgress{}, keepLast)
 	} else {
-		err = page.StartStream(q, api.InstallProgram, in, &i.job, api.ProgramProgress{}, keepLast)
+		err = page.StartStream(q, serviceapi.InstallProgram, in, &i.job, serviceapi.ProgramProgress{}, keepLast)
 	}
 	if err == nil {
 		p.installations.replace(earlier, i)
@@ -235,9 +235,9 @@ func (p *Pages) start(q *page.Request, f *page.Form, in api.ProgramRequest, arch
 
 // update changes settings other than the image, which takes no time.
 func update(q *page.Request, name string, settings service.ProgramSettings, doneKey string) error {
-	job, err := page.Do(q, api.InstallProgram.Job(), api.ProgramRequest{Service: name, IsUpdate: true, ProgramSettings: settings})
+	job, err := page.Do(q, serviceapi.InstallProgram.Job(), serviceapi.ProgramRequest{Service: name, IsUpdate: true, ProgramSettings: settings})
 	if err == nil {
-		_, err = job(q.R.Context(), func(api.ProgramProgress) {})
+		_, err = job(q.R.Context(), func(serviceapi.ProgramProgress) {})
 	}
 	if err != nil {
 		return err

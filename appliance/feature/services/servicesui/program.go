@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/services/service"
+	"redhen/appliance/feature/services/serviceapi"
 	"redhen/appliance/feature/services/settingtext"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
@@ -115,7 +116,7 @@ func renderTool(q *page.Request, template, titleKey string, f *page.Form, body t
 
 func handleHistory(q *page.Request, s service.Service) error {
 	chosen := q.R.URL.Query().Get("snapshot")
-	list, err := page.Do(q, api.ListSnapshots, api.SnapshotListRequest{Service: s.Name, WantsAll: chosen != ""})
+	list, err := page.Do(q, serviceapi.ListSnapshots, serviceapi.SnapshotListRequest{Service: s.Name, WantsAll: chosen != ""})
 	if err != nil {
 		return err
 	}
@@ -130,7 +131,7 @@ func handleHistory(q *page.Request, s service.Service) error {
 
 func handleGoBack(q *page.Request, f *page.Form) error {
 	name := q.R.PathValue("service")
-	chosen, err := page.Do(q, api.RollBackService, api.SnapshotRequest{Service: name, Snapshot: f.Get("snapshot")})
+	chosen, err := page.Do(q, serviceapi.RollBackService, serviceapi.SnapshotRequest{Service: name, Snapshot: f.Get("snapshot")})
 	if err != nil {
 		return err
 	}
@@ -138,8 +139,8 @@ func handleGoBack(q *page.Request, f *page.Form) error {
 }
 
 func handleDownload(q *page.Request) error {
-	in := api.SnapshotRequest{Service: q.R.PathValue("service"), Snapshot: q.R.URL.Query().Get("snapshot")}
-	archive, err := page.Do(q, api.Op[api.SnapshotRequest, http.Handler](api.DownloadServiceData), in)
+	in := serviceapi.SnapshotRequest{Service: q.R.PathValue("service"), Snapshot: q.R.URL.Query().Get("snapshot")}
+	archive, err := page.Do(q, api.Op[serviceapi.SnapshotRequest, http.Handler](serviceapi.DownloadServiceData), in)
 	if err == nil {
 		archive.ServeHTTP(q.W, q.R)
 	}
@@ -147,7 +148,7 @@ func handleDownload(q *page.Request) error {
 }
 
 func handleLog(q *page.Request) error {
-	logs, err := page.Do(q, api.GetServiceLog, api.ServiceRequest{Service: q.R.PathValue("service")})
+	logs, err := page.Do(q, serviceapi.GetServiceLog, serviceapi.ServiceRequest{Service: q.R.PathValue("service")})
 	if err != nil {
 		return err
 	}
@@ -163,7 +164,7 @@ func handleCommand(q *page.Request, f *page.Form) error {
 	var out service.Output
 	args, err := settingtext.Command(f.Get("command"))
 	if err == nil {
-		out, err = page.Do(q, api.ExecInService, api.ExecRequest{Service: q.R.PathValue("service"), Args: args})
+		out, err = page.Do(q, serviceapi.ExecInService, serviceapi.ExecRequest{Service: q.R.PathValue("service"), Args: args})
 	}
 	if err != nil {
 		return q.RenderFormError(f, err, func(f *page.Form) error { return renderCommand(q, f, nil) })
@@ -176,7 +177,7 @@ func hostingOf(q *page.Request) []service.HostingOverview {
 	if !q.IsKeeperOfThisBox() {
 		return nil
 	}
-	list, _ := page.Get(q, api.ListHosting) // after an error, the next page asks again
+	list, _ := page.Get(q, serviceapi.ListHosting) // after an error, the next page asks again
 	return list
 }
 
@@ -201,7 +202,7 @@ type hostingRow struct {
 
 // renderHosting asks for consent to the service that the path names, or else lists all.
 func renderHosting(q *page.Request, f *page.Form) error {
-	list, err := page.Get(q, api.ListHosting)
+	list, err := page.Get(q, serviceapi.ListHosting)
 	if err != nil {
 		return err
 	}
@@ -223,11 +224,11 @@ func renderHosting(q *page.Request, f *page.Form) error {
 func (p *Pages) handleAnswer(q *page.Request, f *page.Form) (err error) {
 	name, doneKey := q.R.PathValue("service"), "hosting.allowed"
 	if f.Get("do") == "withdraw" {
-		doneKey, err = "hosting.withdrawn", page.Run(q, api.WithdrawHosting, api.WithdrawHostingRequest{Service: name})
+		doneKey, err = "hosting.withdrawn", page.Run(q, serviceapi.WithdrawHosting, serviceapi.WithdrawHostingRequest{Service: name})
 	} else {
 		memory, _ := strconv.Atoi(f.Get("memory")) // the page has written both numbers
 		disk, _ := strconv.Atoi(f.Get("disk"))
-		err = page.Run(q, api.AllowHosting, api.AllowHostingRequest{Service: name, MemoryMiB: memory, DiskMiB: disk})
+		err = page.Run(q, serviceapi.AllowHosting, serviceapi.AllowHostingRequest{Service: name, MemoryMiB: memory, DiskMiB: disk})
 	}
 	if err != nil {
 		return q.RenderFormError(f, err, func(f *page.Form) error { return renderHosting(q, f) }, "password")

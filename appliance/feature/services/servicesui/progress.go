@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"redhen/appliance/feature/services/service"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/services/serviceapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
@@ -23,7 +23,7 @@ type installation struct {
 	user    ident.AccountID
 	service string
 	values  map[string]string // of the form, for another attempt; immutable
-	job     page.Job[api.ProgramProgress]
+	job     page.Job[serviceapi.ProgramProgress]
 }
 
 // installations holds the installations whose users have not seen their outcome. The zero value is
@@ -48,7 +48,7 @@ func (l *installations) replace(old *installation, added ...*installation) {
 }
 
 // find returns nil and the zero state if there is no such installation.
-func (l *installations) find(user ident.AccountID, name string) (_ *installation, state page.JobState[api.ProgramProgress]) {
+func (l *installations) find(user ident.AccountID, name string) (_ *installation, state page.JobState[serviceapi.ProgramProgress]) {
 	for _, i := range l.all() {
 		if i.user == user && i.service == name {
 			state, _ = i.job.Snapshot()
@@ -73,13 +73,13 @@ func (l *installations) failureCards(q *page.Request, _ status.Report) (cards []
 
 func progressPath(name string) string { return pagePath + "/" + url.PathEscape(name) + "/progress" }
 
-func (p *Pages) installationOf(q *page.Request) (*installation, page.JobState[api.ProgramProgress]) {
+func (p *Pages) installationOf(q *page.Request) (*installation, page.JobState[serviceapi.ProgramProgress]) {
 	return p.installations.find(q.UserSession.Account, q.R.PathValue("service"))
 }
 
 // progressBody is the template data of a running installation.
 type progressBody struct {
-	api.ProgramProgress
+	serviceapi.ProgramProgress
 	Service string
 }
 

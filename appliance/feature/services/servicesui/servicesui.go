@@ -12,7 +12,7 @@ import (
 
 	"redhen/appliance/feature/services/lease"
 	"redhen/appliance/feature/services/service"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/services/serviceapi"
 	"redhen/appliance/frontend/page"
 )
 
@@ -69,7 +69,7 @@ func (p *Pages) render(q *page.Request, f *page.Form) error {
 	if name := q.R.PathValue("service"); name != "" {
 		return p.renderService(q, f, name)
 	}
-	list, err := page.Get(q, api.ListServices)
+	list, err := page.Get(q, serviceapi.ListServices)
 	if err != nil {
 		return err
 	}
@@ -132,25 +132,25 @@ func (p *Pages) handleAction(q *page.Request, f *page.Form) error {
 
 // apply carries out the action that a form asks for.
 func apply(q *page.Request, f *page.Form, name string) (c credential, err error) {
-	in, update := api.ServiceRequest{Service: name}, api.UpdateServiceRequest{Service: name}
+	in, update := serviceapi.ServiceRequest{Service: name}, serviceapi.UpdateServiceRequest{Service: name}
 	switch f.Get("do") {
 	case "create":
-		return c, page.Run(q, api.CreateService, api.CreateServiceRequest{Service: name})
+		return c, page.Run(q, serviceapi.CreateService, serviceapi.CreateServiceRequest{Service: name})
 	case "secret":
-		client, err := page.Do(q, api.ResetClientSecret, in)
+		client, err := page.Do(q, serviceapi.ResetClientSecret, in)
 		return credential{Secret: page.CopyableText{Label: q.Translate("services.secret"), Text: client.ClientSecret}}, err
 	case "token":
-		runner, err := page.Do(q, api.AddRunnerToken, api.RunnerTokenRequest{Service: name, Label: f.Get("label")})
+		runner, err := page.Do(q, serviceapi.AddRunnerToken, serviceapi.RunnerTokenRequest{Service: name, Label: f.Get("label")})
 		command := "redhen service run " + name + " --token-file token --box " + boxURL(q) + " --port 8080 -- ./start.sh"
 		return credential{page.CopyableText{Label: q.Translate("services.token"), Text: runner.Token}, page.CopyableText{Label: q.Translate("services.command"), Text: command}}, err
 	case "revoke":
-		return c, page.Run(q, api.RevokeRunnerToken, api.RevokeRunnerTokenRequest{Service: name, ID: f.Get("id")})
+		return c, page.Run(q, serviceapi.RevokeRunnerToken, serviceapi.RevokeRunnerTokenRequest{Service: name, ID: f.Get("id")})
 	case "move":
-		return c, page.Run(q, api.MoveService, in)
+		return c, page.Run(q, serviceapi.MoveService, in)
 	case "remove":
-		return c, page.Run(q, api.RemoveService, in)
+		return c, page.Run(q, serviceapi.RemoveService, in)
 	case "restore":
-		return c, page.Run(q, api.RestoreService, in)
+		return c, page.Run(q, serviceapi.RestoreService, in)
 	case "audience":
 		update.Audience = f.Get("audience")
 	case "save":
@@ -165,7 +165,7 @@ func apply(q *page.Request, f *page.Form, name string) (c credential, err error)
 	case "remove-manager":
 		update.RemoveManager = f.Get("manager")
 	}
-	return c, page.Run(q, api.UpdateService, update)
+	return c, page.Run(q, serviceapi.UpdateService, update)
 }
 
 // boxURL returns the address at which a runner probably reaches this box.

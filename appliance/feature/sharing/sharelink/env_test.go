@@ -79,7 +79,7 @@ func testPhoto(seed int) []byte {
 // readSampleWithSecrets returns a test file whose location and owner metadata contain the word
 // SECRET.
 func (te *testEnv) readSampleWithSecrets(name string) []byte {
-	b, err := os.ReadFile("../../media/redact/testdata/" + name)
+	b, err := os.ReadFile(testkit.RepositoryPath("appliance/media/redact/testdata/" + name))
 	te.must(err)
 	return b
 }

@@ -27,6 +27,7 @@ import (
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/ident"
 	"redhen/provision/testtier"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -148,7 +149,7 @@ func (te *testEnv) checkLocationsKept(l testLink) {
 // route, so that new routes are tested automatically.
 func (te *testEnv) findRoutesInSource() (found []string) {
 	route := regexp.MustCompile(`"((?:[A-Z]+ )?/[a-z.][A-Za-z0-9./{}$_-]*)"`)
-	te.must(filepath.WalkDir("../..", func(file string, _ fs.DirEntry, err error) error {
+	te.must(filepath.WalkDir(testkit.RepositoryPath("appliance"), func(file string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(file, ".go") || strings.HasSuffix(file, "_test.go") {
 			return err
 		}

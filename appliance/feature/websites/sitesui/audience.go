@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"redhen/appliance/feature/sharing/linksui"
+	"redhen/appliance/feature/websites/siteapi"
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/provision/pair/qr"
 	"redhen/raftnode/fsm/circlestate"
@@ -128,7 +128,7 @@ func (s *siteRequest) handleSetAudience(f *page.Form) error {
 		next = pageURL
 	}
 	if err == nil {
-		err = page.Run(s.Request, api.SetSiteAudience, api.SetAudienceRequest{Site: s.site.Name, Audience: api.AudienceNames()[to]})
+		err = page.Run(s.Request, siteapi.SetSiteAudience, siteapi.SetAudienceRequest{Site: s.site.Name, Audience: siteapi.AudienceNames()[to]})
 	}
 	if to == circlestate.AudiencePublic && to != s.site.Audience {
 		n.SetUndo(pageURL, s.Translate("undo"), "for", audienceInfos()[s.site.Audience].formValue)

@@ -16,7 +16,9 @@ import (
 	"time"
 
 	"redhen/appliance"
+	"redhen/appliance/feature/files/fileapi"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/status"
 )
 
@@ -47,8 +49,8 @@ func runBox(t *testing.T) (dir string, client *api.Client) {
 func runBoxWithCircle(t *testing.T) (dir string, client *api.Client) {
 	t.Helper()
 	dir, client = runBox(t)
-	err := api.CreateCircle.Run(t.Context(), client, api.CreateCircleRequest{
-		CircleName: "Hens", HouseName: "Mill Lane", BoxName: "hen", KeeperCredentials: api.KeeperCredentials{Login: "anna", FullName: "Anna", Password: testPassword},
+	err := boxapi.CreateCircle.Run(t.Context(), client, boxapi.CreateCircleRequest{
+		CircleName: "Hens", HouseName: "Mill Lane", BoxName: "hen", KeeperCredentials: boxapi.KeeperCredentials{Login: "anna", FullName: "Anna", Password: testPassword},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -68,74 +70,74 @@ func assertAPIError(t *testing.T, what string, err error, code string) {
 
 func TestAPI_NewBoxHasNoCircle(t *testing.T) {
 	_, c := runBox(t)
-	if b, err := api.GetBox.Get(t.Context(), c); err != nil || b.IsClaimed || b.ID.PublicKey() == nil || b.PeerPort == 0 {
+	if b, err := boxapi.GetBox.Get(t.Context(), c); err != nil || b.IsClaimed || b.ID.PublicKey() == nil || b.PeerPort == 0 {
 		t.Errorf("box: %+v, %v", b, err)
 	}
-	_, err := api.GetStatus.Get(t.Context(), c)
+	_, err := boxapi.GetStatus.Get(t.Context(), c)
 	assertAPIError(t, "status", err, "no-circle")
-	_, err = api.ListAccounts.Get(t.Context(), c)
+	_, err = boxapi.ListAccounts.Get(t.Context(), c)
 	assertAPIError(t, "accounts", err, "no-circle")
-	_, err = api.InviteUser.Call(t.Context(), c, api.InviteUserRequest{Login: "mia"})
+	_, err = boxapi.InviteUser.Call(t.Context(), c, boxapi.InviteUserRequest{Login: "mia"})
 	assertAPIError(t, "invite", err, "no-circle")
-	_, err = api.ListSpaces.Get(t.Context(), c)
+	_, err = fileapi.ListSpaces.Get(t.Context(), c)
 	assertAPIError(t, "spaces", err, "no-circle")
-	err = api.JoinCircle.Run(t.Context(), c, api.JoinRequest{TicketText: "garbage", HouseName: "x", BoxName: "y", KeeperCredentials: api.KeeperCredentials{Login: "ben", Password: testPassword}}, func(api.JoinProgress) {})
+	err = boxapi.JoinCircle.Run(t.Context(), c, boxapi.JoinRequest{TicketText: "garbage", HouseName: "x", BoxName: "y", KeeperCredentials: boxapi.KeeperCredentials{Login: "ben", Password: testPassword}}, func(boxapi.JoinProgress) {})
 	assertAPIError(t, "join", err, "no-ticket")
 }
 
 func TestAPI_AccountsAndAppPasswords(t *testing.T) {
 	_, c := runBoxWithCircle(t)
 	ctx := t.Context()
-	mia, err := api.AddAccount.Call(ctx, c, api.AddAccountRequest{Login: "mia", FullName: "Mia", Password: testPassword})
+	mia, err := boxapi.AddAccount.Call(ctx, c, boxapi.AddAccountRequest{Login: "mia", FullName: "Mia", Password: testPassword})
 	if err != nil || mia.Login != "mia" || mia.ID == "" {
 		t.Fatalf("add: %+v, %v", mia, err)
 	}
-	list, err := api.ListAccounts.Get(ctx, c)
+	list, err := boxapi.ListAccounts.Get(ctx, c)
 	if err != nil || len(list) != 2 || !slices.Equal(list[0].KeptBoxNames, []string{"hen"}) || list[1].SpaceName != "mia" {
 		t.Errorf("accounts: %+v, %v", list, err)
 	}
-	d, err := api.AddAppPassword.Call(ctx, c, api.AddAppPasswordRequest{Login: "mia", Label: "laptop"})
+	d, err := boxapi.AddAppPassword.Call(ctx, c, boxapi.AddAppPasswordRequest{Login: "mia", Label: "laptop"})
 	if err != nil || d.Password == "" {
 		t.Fatalf("device: %+v, %v", d, err)
 	}
-	devices, err := api.ListAppPasswords.Call(ctx, c, api.AccountRequest{Login: "mia"})
+	devices, err := boxapi.ListAppPasswords.Call(ctx, c, boxapi.AccountRequest{Login: "mia"})
 	if err != nil || len(devices) != 1 || devices[0].Password != "" || devices[0].Label != "laptop" {
 		t.Errorf("devices: %+v, %v", devices, err)
 	}
-	if err := api.RemoveAppPassword.Run(ctx, c, api.RemoveAppPasswordRequest{Login: "mia", ID: d.ID}); err != nil {
+	if err := boxapi.RemoveAppPassword.Run(ctx, c, boxapi.RemoveAppPasswordRequest{Login: "mia", ID: d.ID}); err != nil {
 		t.Error(err)
 	}
-	assertAPIError(t, "wrong password", api.SetPassword.Run(ctx, c, api.SetPasswordRequest{Login: "mia", OldPassword: "something else", Password: "another good one"}), "wrong-password")
-	if err := api.SetPassword.Run(ctx, c, api.SetPasswordRequest{Login: "mia", Password: "another good one"}); err != nil {
+	assertAPIError(t, "wrong password", boxapi.SetPassword.Run(ctx, c, boxapi.SetPasswordRequest{Login: "mia", OldPassword: "something else", Password: "another good one"}), "wrong-password")
+	if err := boxapi.SetPassword.Run(ctx, c, boxapi.SetPasswordRequest{Login: "mia", Password: "another good one"}); err != nil {
 		t.Error(err)
 	}
-	if err := api.RemoveAccount.Run(ctx, c, api.RemoveAccountRequest{Login: "mia"}); err != nil {
+	if err := boxapi.RemoveAccount.Run(ctx, c, boxapi.RemoveAccountRequest{Login: "mia"}); err != nil {
 		t.Error(err)
 	}
-	assertAPIError(t, "name with a slash", api.RemoveAccount.Run(ctx, c, api.RemoveAccountRequest{Login: "../mia"}), "no-account")
+	assertAPIError(t, "name with a slash", boxapi.RemoveAccount.Run(ctx, c, boxapi.RemoveAccountRequest{Login: "../mia"}), "no-account")
 }
 
 func TestAPI_Invites(t *testing.T) {
 	_, c := runBoxWithCircle(t)
 	ctx := t.Context()
-	ticket, err := api.InviteBox.Call(ctx, c, api.InviteBoxRequest{LifetimeSeconds: 60})
+	ticket, err := boxapi.InviteBox.Call(ctx, c, boxapi.InviteBoxRequest{LifetimeSeconds: 60})
 	if err != nil || !strings.HasSuffix(ticket.Link, ticket.Text) {
 		t.Fatalf("invite: %+v, %v", ticket, err)
 	}
-	_, err = api.InviteBox.Call(ctx, c, api.InviteBoxRequest{LifetimeSeconds: -1})
+	_, err = boxapi.InviteBox.Call(ctx, c, boxapi.InviteBoxRequest{LifetimeSeconds: -1})
 	assertAPIError(t, "negative life", err, api.CodeBadRequest)
-	_, err = api.InviteBox.Call(ctx, c, api.InviteBoxRequest{LifetimeSeconds: 1 << 60})
+	_, err = boxapi.InviteBox.Call(ctx, c, boxapi.InviteBoxRequest{LifetimeSeconds: 1 << 60})
 	assertAPIError(t, "endless life", err, api.CodeBadRequest)
-	if err := api.RevokeTicket.Run(ctx, c, api.TicketRequest{Ticket: ticket.ID}); err != nil {
+	if err := boxapi.RevokeTicket.Run(ctx, c, boxapi.TicketRequest{Ticket: ticket.ID}); err != nil {
 		t.Error(err)
 	}
-	inv, err := api.ListInvites.Get(ctx, c)
+	inv, err := boxapi.ListInvites.Get(ctx, c)
 	if err != nil || len(inv.PendingBoxes) != 0 || len(inv.Tickets) != 1 || inv.Tickets[0].State != "revoked" {
 		t.Errorf("invites: %+v, %v", inv, err)
 	}
-	assertAPIError(t, "approve nobody", api.ApproveBox.Run(ctx, c, api.PendingBoxRequest{Box: "oak"}), "not-waiting")
-	assertAPIError(t, "reject nobody", api.RejectBox.Run(ctx, c, api.PendingBoxRequest{Box: "oak"}), "not-waiting")
-	person, err := api.InviteUser.Call(ctx, c, api.InviteUserRequest{Login: "clara", FullName: "Clara"})
+	assertAPIError(t, "approve nobody", boxapi.ApproveBox.Run(ctx, c, boxapi.PendingBoxRequest{Box: "oak"}), "not-waiting")
+	assertAPIError(t, "reject nobody", boxapi.RejectBox.Run(ctx, c, boxapi.PendingBoxRequest{Box: "oak"}), "not-waiting")
+	person, err := boxapi.InviteUser.Call(ctx, c, boxapi.InviteUserRequest{Login: "clara", FullName: "Clara"})
 	if err != nil || person.Code == "" {
 		t.Errorf("invite a person: %+v, %v", person, err)
 	}
@@ -143,11 +145,11 @@ func TestAPI_Invites(t *testing.T) {
 
 func TestAPI_StatusAndMetrics(t *testing.T) {
 	dir, c := runBoxWithCircle(t)
-	r, err := api.GetStatus.Get(t.Context(), c)
+	r, err := boxapi.GetStatus.Get(t.Context(), c)
 	if err != nil || r.Circle != "Hens" || r.SafetyVerdict != status.VerdictNotYetSafe || len(r.Houses) != 1 {
 		t.Errorf("status: %+v, %v", r, err)
 	}
-	if _, err := api.ListEvents.Call(t.Context(), c, api.EventsRequest{Limit: 5}); err != nil {
+	if _, err := boxapi.ListEvents.Call(t.Context(), c, boxapi.EventsRequest{Limit: 5}); err != nil {
 		t.Error(err)
 	}
 	code, body := sendRawRequest(t, dir, "GET", "/metrics", nil)
@@ -158,24 +160,24 @@ func TestAPI_StatusAndMetrics(t *testing.T) {
 
 func TestAPI_MissingSpaceOrFile(t *testing.T) {
 	_, c := runBoxWithCircle(t)
-	if spaces, err := api.ListSpaces.Get(t.Context(), c); err != nil || len(spaces) != 1 || spaces[0].Name != "anna" || spaces[0].OwnerLogin != "anna" {
+	if spaces, err := fileapi.ListSpaces.Get(t.Context(), c); err != nil || len(spaces) != 1 || spaces[0].Name != "anna" || spaces[0].OwnerLogin != "anna" {
 		t.Errorf("spaces: %+v, %v", spaces, err)
 	}
-	if list, err := c.ListDir(t.Context(), "anna", "/"); err != nil || len(list) != 0 {
+	if list, err := fileapi.SpaceTree(c, "anna").List(t.Context(), "/"); err != nil || len(list) != 0 {
 		t.Errorf("list: %v, %v", list, err)
 	}
-	_, err := c.ListDir(t.Context(), "nobody", "/")
+	_, err := fileapi.SpaceTree(c, "nobody").List(t.Context(), "/")
 	assertAPIError(t, "no such space", err, api.CodeFileError)
-	_, err = c.ListDir(t.Context(), "anna", "/../x")
+	_, err = fileapi.SpaceTree(c, "anna").List(t.Context(), "/../x")
 	assertAPIError(t, "no such path", err, api.CodeFileError)
-	assertAPIError(t, "no such file", api.SpaceTree(c, "anna").Download(t.Context(), "/x", false, io.Discard), api.CodeFileError)
+	assertAPIError(t, "no such file", fileapi.SpaceTree(c, "anna").Download(t.Context(), "/x", false, io.Discard), api.CodeFileError)
 }
 
 // TestAPI_RejectsBadRequests checks that requests that our client would never send are rejected
 // with a message, and that their size is limited.
 func TestAPI_RejectsBadRequests(t *testing.T) {
 	dir, _ := runBox(t)
-	huge, err := json.Marshal(api.CreateCircleRequest{CircleName: strings.Repeat("x", 100<<10)})
+	huge, err := json.Marshal(boxapi.CreateCircleRequest{CircleName: strings.Repeat("x", 100<<10)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/feature/devices/device"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/provision/ident"
 )
 
@@ -23,20 +24,20 @@ type Accounts struct {
 // Operations returns the operations of this family.
 func (s Accounts) Operations() []Operation {
 	return []Operation{
-		bind(api.ListAccounts, s.list),
-		bind(api.AddAccount, s.add),
-		bind(api.InviteUser, s.invite),
-		bindAction(api.RemoveAccount, s.remove),
-		bindAction(api.SetPassword, s.setPassword),
-		bind(api.GetPasswordOnlyAtHome, s.getPasswordOnlyAtHome),
-		bind(api.SetPasswordOnlyAtHome, s.setPasswordOnlyAtHome),
-		bind(api.ListAppPasswords, s.listAppPasswords),
-		bind(api.AddAppPassword, s.addAppPassword),
-		bindAction(api.RemoveAppPassword, s.removeAppPassword),
+		Bind(boxapi.ListAccounts, s.list),
+		Bind(boxapi.AddAccount, s.add),
+		Bind(boxapi.InviteUser, s.invite),
+		BindAction(boxapi.RemoveAccount, s.remove),
+		BindAction(boxapi.SetPassword, s.setPassword),
+		Bind(boxapi.GetPasswordOnlyAtHome, s.getPasswordOnlyAtHome),
+		Bind(boxapi.SetPasswordOnlyAtHome, s.setPasswordOnlyAtHome),
+		Bind(boxapi.ListAppPasswords, s.listAppPasswords),
+		Bind(boxapi.AddAppPassword, s.addAppPassword),
+		BindAction(boxapi.RemoveAppPassword, s.removeAppPassword),
 	}
 }
 
-func (s Accounts) list(_ context.Context, by api.Caller, _ api.None) ([]api.Account, error) {
+func (s Accounts) list(_ context.Context, by api.Caller, _ api.None) ([]boxapi.Account, error) {
 	all, err := s.Circle.Accounts()
 	if err != nil {
 		return nil, err
@@ -49,9 +50,9 @@ func (s Accounts) list(_ context.Context, by api.Caller, _ api.None) ([]api.Acco
 	if err != nil {
 		return nil, err
 	}
-	list := []api.Account{}
+	list := []boxapi.Account{}
 	for _, a := range all {
-		item := api.Account{Login: a.LoginName, ID: a.ID, FullName: a.FullName, KeptBoxNames: boxes[a.ID]}
+		item := boxapi.Account{Login: a.LoginName, ID: a.ID, FullName: a.FullName, KeptBoxNames: boxes[a.ID]}
 		seesAll := by.IsAtMachine() || a.ID == by.Account
 		if seesAll {
 			item.AppPasswordCount = new(len(a.AppPasswords))
@@ -69,62 +70,52 @@ func (s Accounts) list(_ context.Context, by api.Caller, _ api.None) ([]api.Acco
 	return list, nil
 }
 
-// loginNamesByID returns the login names of all accounts, by account ID.
-func loginNamesByID(c *circle.Circle) (map[ident.AccountID]string, error) {
-	all, err := c.Accounts()
-	names := map[ident.AccountID]string{}
-	for _, a := range all {
-		names[a.ID] = a.LoginName
-	}
-	return names, err
-}
-
-func (s Accounts) add(ctx context.Context, by api.Caller, in api.AddAccountRequest) (api.Account, error) {
+func (s Accounts) add(ctx context.Context, by api.Caller, in boxapi.AddAccountRequest) (boxapi.Account, error) {
 	a, err := s.Circle.AddAccount(ctx, by.Account, circle.UserDetails{LoginName: in.Login, FullName: in.FullName, Password: in.Password})
-	return api.Account{Login: a.LoginName, ID: a.ID, FullName: a.FullName, SpaceName: a.LoginName, AppPasswordCount: new(0), CreatedAt: time.UnixMilli(a.CreatedAt)}, err
+	return boxapi.Account{Login: a.LoginName, ID: a.ID, FullName: a.FullName, SpaceName: a.LoginName, AppPasswordCount: new(0), CreatedAt: time.UnixMilli(a.CreatedAt)}, err
 }
 
-func (s Accounts) invite(ctx context.Context, by api.Caller, in api.InviteUserRequest) (api.UserInvitation, error) {
+func (s Accounts) invite(ctx context.Context, by api.Caller, in boxapi.InviteUserRequest) (boxapi.UserInvitation, error) {
 	inv, err := s.Circle.InviteUser(ctx, by.Account, in.Login, in.FullName)
-	return api.UserInvitation{Code: inv.Code, Expires: inv.Expires}, err
+	return boxapi.UserInvitation{Code: inv.Code, Expires: inv.Expires}, err
 }
 
-func (s Accounts) remove(ctx context.Context, _ api.Caller, in api.RemoveAccountRequest) error {
+func (s Accounts) remove(ctx context.Context, _ api.Caller, in boxapi.RemoveAccountRequest) error {
 	return s.Circle.RemoveAccount(ctx, in.Login)
 }
 
-func (s Accounts) setPassword(ctx context.Context, by api.Caller, in api.SetPasswordRequest) error {
+func (s Accounts) setPassword(ctx context.Context, by api.Caller, in boxapi.SetPasswordRequest) error {
 	if in.OldPassword != "" || !by.IsAtMachine() { // a reset bypasses account.CanAuthorizeReset
 		return s.Circle.ChangePassword(ctx, in.Login, in.OldPassword, in.Password)
 	}
 	return s.Circle.ResetPassword(ctx, in.Login, in.Password)
 }
 
-func (s Accounts) listAppPasswords(_ context.Context, _ api.Caller, in api.AccountRequest) ([]api.AppPassword, error) {
+func (s Accounts) listAppPasswords(_ context.Context, _ api.Caller, in boxapi.AccountRequest) ([]boxapi.AppPassword, error) {
 	a, err := s.Circle.Account(in.Login)
-	list := []api.AppPassword{}
+	list := []boxapi.AppPassword{}
 	for _, d := range a.AppPasswords {
-		list = append(list, api.AppPassword{ID: d.ID, Label: d.Name, CreatedAt: time.UnixMilli(d.CreatedAt)})
+		list = append(list, boxapi.AppPassword{ID: d.ID, Label: d.Name, CreatedAt: time.UnixMilli(d.CreatedAt)})
 	}
-	slices.SortFunc(list, func(a, b api.AppPassword) int { return a.CreatedAt.Compare(b.CreatedAt) })
+	slices.SortFunc(list, func(a, b boxapi.AppPassword) int { return a.CreatedAt.Compare(b.CreatedAt) })
 	return list, err
 }
 
-func (s Accounts) addAppPassword(ctx context.Context, by api.Caller, in api.AddAppPasswordRequest) (api.AppPassword, error) {
+func (s Accounts) addAppPassword(ctx context.Context, by api.Caller, in boxapi.AddAppPasswordRequest) (boxapi.AppPassword, error) {
 	id, password, err := s.Circle.AddAppPassword(ctx, in.Login, in.Label)
 	user, _ := s.Circle.Account(in.Login) // without the account, err is set
-	auditFor(s.Audit, by, user.ID).RecordCommand(err, user.ID, audit.AppPassword, in.Label, id)
+	AuditFor(s.Audit, by, user.ID).RecordCommand(err, user.ID, audit.AppPassword, in.Label, id)
 	if err == nil && !in.IsUnasked {
 		// If this fails for a device that keeps its photos, it waits, and its page asks again.
 		settingErr := s.Devices.SetDeletesPhotos(ctx, user.ID, id, in.WaitsForBackup)
 		if settingErr != nil && in.WaitsForBackup {
 			_ = s.Circle.RemoveAppPassword(ctx, in.Login, id) // nobody learns the password in any case
-			return api.AppPassword{}, settingErr
+			return boxapi.AppPassword{}, settingErr
 		}
 	}
-	return api.AppPassword{ID: id, Label: in.Label, CreatedAt: time.Now(), Password: password}, err
+	return boxapi.AppPassword{ID: id, Label: in.Label, CreatedAt: time.Now(), Password: password}, err
 }
 
-func (s Accounts) removeAppPassword(ctx context.Context, _ api.Caller, in api.RemoveAppPasswordRequest) error {
+func (s Accounts) removeAppPassword(ctx context.Context, _ api.Caller, in boxapi.RemoveAppPasswordRequest) error {
 	return s.Circle.RemoveAppPassword(ctx, in.Login, in.ID)
 }

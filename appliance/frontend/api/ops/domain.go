@@ -7,28 +7,29 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/public/domain"
 )
 
 // Domains manages the circle's public domain name.
 type Domains struct {
 	Circle  *circle.Circle
-	Manager api.DomainManager
+	Manager boxapi.DomainManager
 }
 
 // Operations returns the operations of this family.
 func (s Domains) Operations() []Operation {
 	return []Operation{
-		bind(api.GetDomain, s.status),
-		bindAction(api.SetDomain, withSigningKey(s.Circle, s.set)),
-		bindAction(api.RemoveDomain, withSigningKey(s.Circle, s.remove)),
-		bindAction(api.SetHomeOnly, withSigningKey(s.Circle, s.setHomeOnly)),
-		bindAction(api.SetServeVisitors, s.setServeVisitors),
-		bind(api.TestRouters, s.testRouters),
-		bindAction(api.AcceptRelayInvitation, withSigningKey(s.Circle, s.acceptRelayInvitation)),
-		bindAction(api.LeaveRelay, withSigningKey(s.Circle, s.leaveRelay)),
-		bindAction(api.RemoveFormerName, withSigningKey(s.Circle, s.removeFormerName)),
-		bindAction(api.SetCTSearch, withSigningKey(s.Circle, s.setCTSearch)),
+		Bind(boxapi.GetDomain, s.status),
+		BindAction(boxapi.SetDomain, withSigningKey(s.Circle, s.set)),
+		BindAction(boxapi.RemoveDomain, withSigningKey(s.Circle, s.remove)),
+		BindAction(boxapi.SetHomeOnly, withSigningKey(s.Circle, s.setHomeOnly)),
+		BindAction(boxapi.SetServeVisitors, s.setServeVisitors),
+		Bind(boxapi.TestRouters, s.testRouters),
+		BindAction(boxapi.AcceptRelayInvitation, withSigningKey(s.Circle, s.acceptRelayInvitation)),
+		BindAction(boxapi.LeaveRelay, withSigningKey(s.Circle, s.leaveRelay)),
+		BindAction(boxapi.RemoveFormerName, withSigningKey(s.Circle, s.removeFormerName)),
+		BindAction(boxapi.SetCTSearch, withSigningKey(s.Circle, s.setCTSearch)),
 	}
 }
 
@@ -37,7 +38,7 @@ func (s Domains) Operations() []Operation {
 // and whoever reset the password may know it.
 func withSigningKey[In any](c *circle.Circle, fn func(context.Context, api.Caller, In) error) func(context.Context, api.Caller, In) error {
 	return func(ctx context.Context, by api.Caller, in In) error {
-		if keeper, err := accountByID(c, by.Account); !by.IsAtMachine() && len(keeper.SealedKeeperKey) == 0 {
+		if keeper, err := AccountByID(c, by.Account); !by.IsAtMachine() && len(keeper.SealedKeeperKey) == 0 {
 			return cmp.Or[error](err, account.ErrNoKeeperKey)
 		}
 		return fn(ctx, by, in)
@@ -45,9 +46,9 @@ func withSigningKey[In any](c *circle.Circle, fn func(context.Context, api.Calle
 }
 
 // errPrivateAuthority refuses the settings that no page offers.
-var errPrivateAuthority = refusal("domain.authority-at-machine", api.CodeAtMachine)
+var errPrivateAuthority = Forbidden("domain.authority-at-machine", api.CodeAtMachine)
 
-func (s Domains) status(_ context.Context, by api.Caller, _ api.None) (api.DomainStatus, error) {
+func (s Domains) status(_ context.Context, by api.Caller, _ api.None) (boxapi.DomainStatus, error) {
 	n, err := s.Manager.PublicName()
 	if !by.IsAtMachine() {
 		n.DNSZone, n.DNSServer, n.TSIGKeyName, n.ACMEContactEmail, n.CertAuthority = "", "", "", "", ""
@@ -78,21 +79,21 @@ func (s Domains) testRouters(ctx context.Context, _ api.Caller, _ api.None) (dom
 	return s.Manager.TestRouters(ctx)
 }
 
-func (s Domains) acceptRelayInvitation(ctx context.Context, by api.Caller, in api.RelayInvitationRequest) error {
+func (s Domains) acceptRelayInvitation(ctx context.Context, by api.Caller, in boxapi.RelayInvitationRequest) error {
 	if !by.IsAtMachine() && (in.ACMEDirectoryURL+in.RootCAs != "" || len(in.Resolvers) > 0) {
 		return errPrivateAuthority
 	}
 	return s.Manager.AcceptRelayInvitation(ctx, in)
 }
 
-func (s Domains) leaveRelay(ctx context.Context, _ api.Caller, in api.NameRequest) error {
+func (s Domains) leaveRelay(ctx context.Context, _ api.Caller, in boxapi.NameRequest) error {
 	return s.Manager.LeaveRelay(ctx, in.Name)
 }
 
-func (s Domains) removeFormerName(ctx context.Context, _ api.Caller, in api.NameRequest) error {
+func (s Domains) removeFormerName(ctx context.Context, _ api.Caller, in boxapi.NameRequest) error {
 	return s.Manager.RemoveFormerName(ctx, in.Name)
 }
 
-func (s Domains) setCTSearch(ctx context.Context, _ api.Caller, in api.CTSearchRequest) error {
+func (s Domains) setCTSearch(ctx context.Context, _ api.Caller, in boxapi.CTSearchRequest) error {
 	return s.Manager.SetCTSearch(ctx, in.CTSearch)
 }

@@ -1,9 +1,9 @@
-// Package ops implements the operations that package [api] declares. Commands reach them through
-// package apiserver, and pages call them in the same process. Both go through a [Registry], which
-// checks the declared access first.
+// Package ops binds the declarations of operations to their implementations. Commands reach an
+// operation through package apiserver, and pages call it in the same process. Both go through a
+// [Registry], which checks the declared access first.
 //
-// Each file holds one family of operations: a struct with its dependencies, whose method Operations
-// binds each declaration to its implementation.
+// A family of operations is a struct with its dependencies, whose method Operations binds each
+// declaration. This package has the families that package boxapi declares. Features have the others.
 package ops
 
 import (
@@ -34,35 +34,35 @@ const (
 	KindRaw                // an [http.Handler] that writes the response
 )
 
-// bind implements an operation with fn.
-func bind[In, Out any](op api.Op[In, Out], fn func(context.Context, api.Caller, In) (Out, error)) Operation {
+// Bind implements an operation with fn.
+func Bind[In, Out any](op api.Op[In, Out], fn func(context.Context, api.Caller, In) (Out, error)) Operation {
 	return Operation{api.Declaration(op), KindJSON, reflect.TypeFor[In](), reflect.TypeFor[Out](), func(ctx context.Context, by api.Caller, in any) (any, error) {
 		return fn(ctx, by, in.(In))
 	}}
 }
 
-// bindAction implements an operation that has no response.
-func bindAction[In any](op api.Op[In, api.None], fn func(context.Context, api.Caller, In) error) Operation {
-	return bind(op, func(ctx context.Context, by api.Caller, in In) (api.None, error) { return api.None{}, fn(ctx, by, in) })
+// BindAction implements an operation that has no response.
+func BindAction[In any](op api.Op[In, api.None], fn func(context.Context, api.Caller, In) error) Operation {
+	return Bind(op, func(ctx context.Context, by api.Caller, in In) (api.None, error) { return api.None{}, fn(ctx, by, in) })
 }
 
-// bindStream implements a long operation. fn checks the request and returns the work.
-func bindStream[In any, Line api.ProgressLine](op api.StreamOp[In, Line], fn func(context.Context, api.Caller, In) (api.Job[Line], error)) Operation {
-	o := bind(op.Job(), fn)
+// BindStream implements a long operation. fn checks the request and returns the work.
+func BindStream[In any, Line api.ProgressLine](op api.StreamOp[In, Line], fn func(context.Context, api.Caller, In) (api.Job[Line], error)) Operation {
+	o := Bind(op.Job(), fn)
 	o.Kind, o.Out = KindStream, reflect.TypeFor[Line]()
 	return o
 }
 
-// bindRaw implements an operation whose response is not JSON. The caller must serve the handler that
+// BindRaw implements an operation whose response is not JSON. The caller must serve the handler that
 // fn returns exactly once.
-func bindRaw[In any](op api.RawOp[In], fn func(context.Context, api.Caller, In) (http.Handler, error)) Operation {
-	o := bind(api.Op[In, http.Handler](op), fn)
+func BindRaw[In any](op api.RawOp[In], fn func(context.Context, api.Caller, In) (http.Handler, error)) Operation {
+	o := Bind(api.Op[In, http.Handler](op), fn)
 	o.Kind, o.Out = KindRaw, nil
 	return o
 }
 
-// convertErrors passes the errors of operations through convert.
-func convertErrors(convert func(error) error, list ...Operation) []Operation {
+// ConvertErrors passes the errors of operations through convert.
+func ConvertErrors(convert func(error) error, list ...Operation) []Operation {
 	for i, op := range list {
 		list[i].run = func(ctx context.Context, by api.Caller, in any) (any, error) {
 			out, err := op.run(ctx, by, in)

@@ -9,6 +9,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/circle/rejoin"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/rules"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
@@ -30,13 +31,13 @@ type Pairing struct {
 // Operations returns the operations of this family.
 func (s Pairing) Operations() []Operation {
 	return []Operation{
-		bindAction(api.CreateCircle, s.createCircle),
-		bindStream(api.JoinCircle, s.join),
-		bind(api.InviteBox, s.inviteBox),
-		bind(api.ListInvites, s.listInvites),
-		bindAction(api.RevokeTicket, s.revokeTicket),
-		bindAction(api.ApproveBox, s.approveBox),
-		bindAction(api.RejectBox, s.rejectBox),
+		BindAction(boxapi.CreateCircle, s.createCircle),
+		BindStream(boxapi.JoinCircle, s.join),
+		Bind(boxapi.InviteBox, s.inviteBox),
+		Bind(boxapi.ListInvites, s.listInvites),
+		BindAction(boxapi.RevokeTicket, s.revokeTicket),
+		BindAction(boxapi.ApproveBox, s.approveBox),
+		BindAction(boxapi.RejectBox, s.rejectBox),
 	}
 }
 
@@ -63,35 +64,35 @@ type RejoinManager interface {
 	ChooseSide(house string, key ident.Key) error
 }
 
-func toUserDetails(k api.KeeperCredentials) circle.UserDetails {
+func toUserDetails(k boxapi.KeeperCredentials) circle.UserDetails {
 	return circle.UserDetails{LoginName: k.Login, FullName: k.FullName, Password: k.Password}
 }
 
-func (s Pairing) createCircle(ctx context.Context, _ api.Caller, in api.CreateCircleRequest) error {
+func (s Pairing) createCircle(ctx context.Context, _ api.Caller, in boxapi.CreateCircleRequest) error {
 	return s.Circle.Create(ctx, in.CircleName, circle.BoxLocation{HouseName: in.HouseName, BoxName: in.BoxName}, toUserDetails(in.KeeperCredentials))
 }
 
-func (s Pairing) join(_ context.Context, by api.Caller, in api.JoinRequest) (api.Job[api.JoinProgress], error) {
-	return func(ctx context.Context, send func(api.JoinProgress)) (api.JoinProgress, error) {
+func (s Pairing) join(_ context.Context, by api.Caller, in boxapi.JoinRequest) (api.Job[boxapi.JoinProgress], error) {
+	return func(ctx context.Context, send func(boxapi.JoinProgress)) (boxapi.JoinProgress, error) {
 		invitation, _ := ticket.Parse(in.TicketText) // Join reports a malformed ticket
 		place := circle.BoxLocation{HouseName: in.HouseName, BoxName: in.BoxName, IsExistingHouse: in.JoinsExistingHouse}
 		err := s.Circle.Join(ctx, in.TicketText, place, toUserDetails(in.KeeperCredentials), func(p pair.JoinProgress) {
 			send(s.newJoinProgress(by.Translator, p, invitation.InviterID))
 		})
-		return api.JoinProgress{Done: err == nil}, err
+		return boxapi.JoinProgress{Done: err == nil}, err
 	}, nil
 }
 
-func (s Pairing) newJoinProgress(tr *i18n.Translator, p pair.JoinProgress, inviter ident.BoxID) api.JoinProgress {
-	step := api.JoinProgress{Stage: api.StageConnecting, CircleName: p.CircleName, InvitingBoxName: p.InviterBoxName, VerificationWords: api.NewVerificationWords(p.VerificationWords)}
+func (s Pairing) newJoinProgress(tr *i18n.Translator, p pair.JoinProgress, inviter ident.BoxID) boxapi.JoinProgress {
+	step := boxapi.JoinProgress{Stage: boxapi.StageConnecting, CircleName: p.CircleName, InvitingBoxName: p.InviterBoxName, VerificationWords: boxapi.NewVerificationWords(p.VerificationWords)}
 	switch p.JoinStage {
 	case pair.StageAwaitingApproval:
-		step.Stage, step.CircleKeepers, step.KeeperHasAccount = api.StageWaiting, p.CircleInfo.KeeperLogins, p.CircleInfo.RequestedAccount != nil
+		step.Stage, step.CircleKeepers, step.KeeperHasAccount = boxapi.StageWaiting, p.CircleInfo.KeeperLogins, p.CircleInfo.RequestedAccount != nil
 		for _, h := range p.CircleInfo.Houses {
 			step.CircleHouses = append(step.CircleHouses, h.Name)
 		}
 	case pair.StageAdmitted:
-		step.Stage = api.StageAdmitted
+		step.Stage = boxapi.StageAdmitted
 	}
 	if p.LastAttemptErr != nil {
 		step.LastConnectError = p.LastAttemptErr.Error()
@@ -103,53 +104,53 @@ func (s Pairing) newJoinProgress(tr *i18n.Translator, p pair.JoinProgress, invit
 // findableTimeout is how long a new invitation waits for the first answer of a public directory.
 const findableTimeout = 10 * time.Second
 
-// checkAutoApproval refuses an invitation that needs no approval to a session that is not confirmed.
+// CheckAutoApproval refuses an invitation that needs no approval to a session that is not confirmed.
 // For any other invitation, the approval needs the password.
-func checkAutoApproval(by api.Caller, autoApprove bool) error {
+func CheckAutoApproval(by api.Caller, autoApprove bool) error {
 	if autoApprove && by.Credential == api.BySession && !by.IsConfirmed {
 		return api.ErrUnconfirmed
 	}
 	return nil
 }
 
-func (s Pairing) inviteBox(ctx context.Context, by api.Caller, in api.InviteBoxRequest) (api.Ticket, error) {
-	if err := checkAutoApproval(by, in.AutoApprove); err != nil {
-		return api.Ticket{}, err
+func (s Pairing) inviteBox(ctx context.Context, by api.Caller, in boxapi.InviteBoxRequest) (boxapi.Ticket, error) {
+	if err := CheckAutoApproval(by, in.AutoApprove); err != nil {
+		return boxapi.Ticket{}, err
 	}
 	if in.LifetimeSeconds < 0 || in.LifetimeSeconds > int64(pair.GiftTicketTTL/time.Second) {
-		return api.Ticket{}, i18n.Refusal(api.CodeBadRequest, "invite.box.lifetime")
+		return boxapi.Ticket{}, i18n.Refusal(api.CodeBadRequest, "invite.box.lifetime")
 	}
 	ttl := cmp.Or(time.Duration(in.LifetimeSeconds)*time.Second, pair.ScreenTicketTTL)
 	t, err := s.Circle.IssueTicket(pair.TicketOptions{TTL: ttl, AutoApprove: in.AutoApprove})
 	if err != nil {
-		return api.Ticket{}, err
+		return boxapi.Ticket{}, err
 	}
-	out := api.Ticket{ID: t.ID(), Text: t.Text(), Link: t.Link(), Expires: time.Now().Add(ttl), RequiredVersionHint: s.RequiredVersionHint(by.Translator)}
-	out.Disk = adviseDisk(s.Circle, by, circle.MinKeeperShare)
+	out := boxapi.Ticket{ID: t.ID(), Text: t.Text(), Link: t.Link(), Expires: time.Now().Add(ttl), RequiredVersionHint: s.RequiredVersionHint(by.Translator)}
+	out.Disk = AdviseDisk(s.Circle, by, circle.MinKeeperShare)
 	if by.Credential != api.BySession { // a page need not wait, because it updates itself
 		out.Warning = status.WarnIfNotFindable(ctx, by.Translator, s.Diagnoser, findableTimeout)
 	}
 	return out, nil
 }
 
-func (s Pairing) listInvites(ctx context.Context, by api.Caller, _ api.None) (api.InviteList, error) {
-	list := api.InviteList{PendingBoxes: []api.PendingBox{}, Tickets: []api.IssuedTicket{}, OutdatedBoxes: rules.OutdatedJoinerFaults(by.Translator, s.Inviter.Tickets())}
+func (s Pairing) listInvites(ctx context.Context, by api.Caller, _ api.None) (boxapi.InviteList, error) {
+	list := boxapi.InviteList{PendingBoxes: []boxapi.PendingBox{}, Tickets: []boxapi.IssuedTicket{}, OutdatedBoxes: rules.OutdatedJoinerFaults(by.Translator, s.Inviter.Tickets())}
 	for _, p := range s.Inviter.PendingJoins() {
-		list.PendingBoxes = append(list.PendingBoxes, api.PendingBox{
+		list.PendingBoxes = append(list.PendingBoxes, boxapi.PendingBox{
 			BoxName: p.Application.BoxName, ID: p.Box, HouseName: p.Application.HouseName, KeeperName: p.Application.KeeperName,
-			TicketID: p.TicketID, IsGift: p.Application.IsGift, VerificationWords: api.NewVerificationWords(p.VerificationWords), WaitingSince: p.WaitingSince, KeeperHasAccount: p.HasExistingAccount, JoinsExistingHouse: p.JoinsExistingHouse,
+			TicketID: p.TicketID, IsGift: p.Application.IsGift, VerificationWords: boxapi.NewVerificationWords(p.VerificationWords), WaitingSince: p.WaitingSince, KeeperHasAccount: p.HasExistingAccount, JoinsExistingHouse: p.JoinsExistingHouse,
 		})
 	}
 	for _, r := range s.RejoinManager.PendingRequests() {
-		list.PendingBoxes = append(list.PendingBoxes, api.PendingBox{BoxName: r.BoxName, ID: r.Box, HouseName: r.HouseName, WaitingSince: r.FirstRequestedAt, VerificationWords: []api.VerificationWord{}, IsRejoining: true, NeedsUpdate: r.IsReleaseTooOld})
+		list.PendingBoxes = append(list.PendingBoxes, boxapi.PendingBox{BoxName: r.BoxName, ID: r.Box, HouseName: r.HouseName, WaitingSince: r.FirstRequestedAt, VerificationWords: []boxapi.VerificationWord{}, IsRejoining: true, NeedsUpdate: r.IsReleaseTooOld})
 	}
 	for _, t := range s.Inviter.Tickets() {
 		house, person := t.GiftNames()
 		var diagnosis status.ConnectivityDiagnosis
-		if ticketStateName(t) == "open" && !slices.ContainsFunc(list.PendingBoxes, func(b api.PendingBox) bool { return b.TicketID == t.ID }) {
+		if ticketStateName(t) == "open" && !slices.ContainsFunc(list.PendingBoxes, func(b boxapi.PendingBox) bool { return b.TicketID == t.ID }) {
 			diagnosis = status.ExplainTicket(ctx, by.Translator, s.Diagnoser, t.ID, house)
 		}
-		list.Tickets = append(list.Tickets, api.IssuedTicket{
+		list.Tickets = append(list.Tickets, boxapi.IssuedTicket{
 			ID: t.ID, State: ticketStateName(t), CreatedAt: t.IssuedAt, Expires: t.ExpiresAt, AutoApprove: t.AutoApprove,
 			FailedAttempts: t.WrongProofCount, GiftHouse: house, GiftPerson: person, Diagnosis: diagnosis,
 		})
@@ -172,11 +173,11 @@ func ticketStateName(t pair.IssuedTicket) string {
 	return "open"
 }
 
-func (s Pairing) revokeTicket(_ context.Context, _ api.Caller, in api.TicketRequest) error {
+func (s Pairing) revokeTicket(_ context.Context, _ api.Caller, in boxapi.TicketRequest) error {
 	return s.Inviter.RevokeTicket(in.Ticket)
 }
 
-func (s Pairing) approveBox(ctx context.Context, _ api.Caller, in api.PendingBoxRequest) error {
+func (s Pairing) approveBox(ctx context.Context, _ api.Caller, in boxapi.PendingBoxRequest) error {
 	id, queue, err := s.findPendingBox(in.Box)
 	if err != nil {
 		return err
@@ -184,7 +185,7 @@ func (s Pairing) approveBox(ctx context.Context, _ api.Caller, in api.PendingBox
 	return queue.Approve(ctx, id)
 }
 
-func (s Pairing) rejectBox(_ context.Context, _ api.Caller, in api.PendingBoxRequest) error {
+func (s Pairing) rejectBox(_ context.Context, _ api.Caller, in boxapi.PendingBoxRequest) error {
 	id, queue, err := s.findPendingBox(in.Box)
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
@@ -24,24 +25,24 @@ type Quotas struct {
 // Operations returns the operations of this family.
 func (s Quotas) Operations() []Operation {
 	return []Operation{
-		bind(api.GetQuota, s.get),
-		bind(api.SetQuota, s.set),
-		bind(api.SetKeeperShare, s.setKeeperShare),
+		Bind(boxapi.GetQuota, s.get),
+		Bind(boxapi.SetQuota, s.set),
+		Bind(boxapi.SetKeeperShare, s.setKeeperShare),
 	}
 }
 
-func (s Quotas) get(ctx context.Context, by api.Caller, _ api.None) (api.BoxQuota, error) {
+func (s Quotas) get(ctx context.Context, by api.Caller, _ api.None) (boxapi.BoxQuota, error) {
 	report, err := s.Status.FreshReport(ctx)
 	if err != nil {
-		return api.BoxQuota{}, err
+		return boxapi.BoxQuota{}, err
 	}
 	settings, err := s.Circle.BoxSettings()
 	if err != nil {
-		return api.BoxQuota{}, err
+		return boxapi.BoxQuota{}, err
 	}
 	accounts, err := s.Circle.Accounts()
 	w, box, names := by.Translator, report.BoxByID(s.Circle.BoxID()), account.DisplayNames(accounts)
-	quota := api.BoxQuota{LimitBytes: box.QuotaBytes, BytesUsedByNonKeepers: box.OthersBytes, LimitUnconfirmed: box.QuotaUnconfirmed, Users: []api.UserQuota{}}
+	quota := boxapi.BoxQuota{LimitBytes: box.QuotaBytes, BytesUsedByNonKeepers: box.OthersBytes, LimitUnconfirmed: box.QuotaUnconfirmed, Users: []boxapi.UserQuota{}}
 	quota.KeeperShare = s.Circle.KeeperShare()
 	quota.Message = cmp.Or(report.DescribeBoxQuota(w, box.ID), w.Translate("room.given.all"))
 	if quota.KeeperShare > circle.MinKeeperShare {
@@ -49,7 +50,7 @@ func (s Quotas) get(ctx context.Context, by api.Caller, _ api.None) (api.BoxQuot
 	}
 	for _, a := range accounts {
 		if p, known := report.Quotas.ByUser[a.ID]; known {
-			userQuota := api.UserQuota{Login: a.LoginName, Name: names[a.ID], UsedBytes: p.UsedBytes, CircleLimitBytes: p.LimitBytes, Message: report.Quotas.DescribeUsage(w, a.ID)}
+			userQuota := boxapi.UserQuota{Login: a.LoginName, Name: names[a.ID], UsedBytes: p.UsedBytes, CircleLimitBytes: p.LimitBytes, Message: report.Quotas.DescribeUsage(w, a.ID)}
 			if limit, bounded := settings.AccountQuotas[a.ID]; bounded {
 				userQuota.BoxLimitBytes = &limit
 			}
@@ -59,7 +60,7 @@ func (s Quotas) get(ctx context.Context, by api.Caller, _ api.None) (api.BoxQuot
 	return quota, err
 }
 
-func (s Quotas) set(ctx context.Context, by api.Caller, in api.SetQuotaRequest) (_ api.BoxQuota, err error) {
+func (s Quotas) set(ctx context.Context, by api.Caller, in boxapi.SetQuotaRequest) (_ boxapi.BoxQuota, err error) {
 	bytes := *cmp.Or(in.LimitBytes, new(int64))
 	switch {
 	case slices.Min(slices.AppendSeq([]int64{bytes}, maps.Values(in.UserLimits))) < 0:
@@ -74,22 +75,22 @@ func (s Quotas) set(ctx context.Context, by api.Caller, in api.SetQuotaRequest) 
 		err = s.Circle.UpdateBoxSettings(ctx, by.Account, func(w *circlestate.BoxSettings) { w.CircleQuota, w.IsQuotaConfirmed = bytes, true })
 	}
 	if err != nil {
-		return api.BoxQuota{}, err
+		return boxapi.BoxQuota{}, err
 	}
 	return s.get(ctx, by, api.None{})
 }
 
-func (s Quotas) setKeeperShare(ctx context.Context, by api.Caller, in api.SetKeeperShareRequest) (api.BoxQuota, error) {
+func (s Quotas) setKeeperShare(ctx context.Context, by api.Caller, in boxapi.SetKeeperShareRequest) (boxapi.BoxQuota, error) {
 	if err := s.Circle.SetKeeperShare(by.Account, in.Percent); err != nil {
-		return api.BoxQuota{}, err
+		return boxapi.BoxQuota{}, err
 	}
 	return s.get(ctx, by, api.None{})
 }
 
-// adviseDisk says which disk a new box needs if keeperShare percent of it are reserved.
-func adviseDisk(c *circle.Circle, by api.Caller, keeperShare int) api.DiskAdvice {
+// AdviseDisk says which disk a new box needs if keeperShare percent of it are reserved.
+func AdviseDisk(c *circle.Circle, by api.Caller, keeperShare int) boxapi.DiskAdvice {
 	a := c.AdviseDisk(keeperShare)
-	return api.DiskAdvice{DiskBytes: a.DiskBytes, BackupBytes: a.BackupBytes, Message: a.Describe(by.Translator)}
+	return boxapi.DiskAdvice{DiskBytes: a.DiskBytes, BackupBytes: a.BackupBytes, Message: a.Describe(by.Translator)}
 }
 
 // noLimit makes [Quotas.setUserQuotas] remove a user's limit.

@@ -12,17 +12,16 @@ import (
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
-	"redhen/raftnode/fsm/circlestate"
 )
 
 // The errors with which a [Registry] refuses a caller.
 var (
-	ErrAtMachine    = refusal("ops.at-machine", api.CodeAtMachine)
-	ErrNotBoxKeeper = refusal("ops.not-box-keeper", api.CodeForbidden)
-	ErrNotKeeper    = refusal("ops.not-keeper", api.CodeForbidden)
-	ErrOtherUser    = refusal("ops.other-user", api.CodeForbidden)
-	ErrRetired      = refusal("ops.retired", api.CodeForbidden)
-	ErrAppPassword  = refusal("update.app-password", api.CodeForbidden)
+	ErrAtMachine    = Forbidden("ops.at-machine", api.CodeAtMachine)
+	ErrNotBoxKeeper = Forbidden("ops.not-box-keeper", api.CodeForbidden)
+	ErrNotKeeper    = Forbidden("ops.not-keeper", api.CodeForbidden)
+	ErrOtherUser    = Forbidden("ops.other-user", api.CodeForbidden)
+	ErrRetired      = Forbidden("ops.retired", api.CodeForbidden)
+	ErrAppPassword  = Forbidden("update.app-password", api.CodeForbidden)
 )
 
 // The errors for requests that a box does not understand.
@@ -31,7 +30,8 @@ var (
 	ErrUnreadable  = &i18n.Error{Key: "ops.unreadable", StableCode: api.CodeBadRequest}
 )
 
-func refusal(key, code string) *i18n.Error {
+// Forbidden returns an error with status 403, the message for key and the given code.
+func Forbidden(key, code string) *i18n.Error {
 	return &i18n.Error{Key: key, StableCode: code, Status: http.StatusForbidden}
 }
 
@@ -129,7 +129,7 @@ func (r *Registry) checkAccount(by api.Caller, op api.Declaration) error {
 	case op.Access == api.BoxKeeper && !isBoxKeeper: // the public name leads to any box
 		box, _ := members.Box(cmp.Or(r.cfg.BoxID, r.cfg.Circle.BoxID()))
 		return &i18n.Error{Key: "ops.not-box-keeper.named", Args: []any{"box", box.Name}, StableCode: api.CodeForbidden, Status: http.StatusForbidden, Cause: ErrNotBoxKeeper}
-	case op.Access == api.Keeper && !isActiveKeeper(r.cfg.Circle, by.Account):
+	case op.Access == api.Keeper && !IsActiveKeeper(r.cfg.Circle, by.Account):
 		return ErrNotKeeper
 	case op.NeedsPassword && by.Credential == api.BySession && !by.IsConfirmed:
 		return api.ErrUnconfirmed
@@ -148,7 +148,7 @@ func (r *Registry) withOwnLogin(by api.Caller, in any) (any, error) {
 			continue
 		}
 		login := request.FieldByIndex(f.Index)
-		own, err := accountByID(r.cfg.Circle, by.Account)
+		own, err := AccountByID(r.cfg.Circle, by.Account)
 		if err != nil {
 			return nil, err
 		}
@@ -176,13 +176,4 @@ func (r *Registry) boxKeeper(members *roster.State) ident.AccountID {
 	}
 	box, _ := members.Box(cmp.Or(r.cfg.BoxID, r.cfg.Circle.BoxID()))
 	return box.KeeperID
-}
-
-// accountByID returns an account that has not been removed.
-func accountByID(c *circle.Circle, id ident.AccountID) (circlestate.Account, error) {
-	all, err := c.Accounts()
-	if i := slices.IndexFunc(all, func(a circlestate.Account) bool { return a.ID == id }); i >= 0 {
-		return all[i], nil
-	}
-	return circlestate.Account{}, cmp.Or(err, circle.ErrAccountNotFound)
 }

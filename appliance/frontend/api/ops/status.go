@@ -6,6 +6,7 @@ import (
 
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/eventlog"
 	"redhen/appliance/health/metrics"
 	"redhen/appliance/health/status"
@@ -23,10 +24,10 @@ type Status struct {
 // Operations returns the operations of this family.
 func (s Status) Operations() []Operation {
 	return []Operation{
-		bind(api.GetStatus, s.report),
-		bind(api.ListEvents, s.listEvents),
-		bindRaw(api.GetMetrics, s.metrics()),
-		bindAction(api.Rename, s.rename),
+		Bind(boxapi.GetStatus, s.report),
+		Bind(boxapi.ListEvents, s.listEvents),
+		BindRaw(boxapi.GetMetrics, s.metrics()),
+		BindAction(boxapi.Rename, s.rename),
 	}
 }
 
@@ -44,15 +45,15 @@ func (s Status) report(ctx context.Context, by api.Caller, _ api.None) (status.R
 	if s.Circle.IsBoxExcluded() { // such a box shows no circle page
 		return status.Report{}, circle.ErrExcluded
 	}
-	user, err := accountByID(s.Circle, by.Account)
+	user, err := AccountByID(s.Circle, by.Account)
 	if err != nil {
 		return status.Report{}, err
 	}
 	r, err := s.Source.FreshReport(ctx)
-	return r.VisibleTo(by.Translator, user.LoginName, isActiveKeeper(s.Circle, by.Account)), err
+	return r.VisibleTo(by.Translator, user.LoginName, IsActiveKeeper(s.Circle, by.Account)), err
 }
 
-func (s Status) listEvents(_ context.Context, by api.Caller, in api.EventsRequest) ([]eventlog.Line, error) {
+func (s Status) listEvents(_ context.Context, by api.Caller, in boxapi.EventsRequest) ([]eventlog.Line, error) {
 	if !by.IsBoxKeeper && s.Circle.IsBoxExcluded() { // such a box shows no event log page
 		return nil, circle.ErrExcluded
 	}
@@ -71,6 +72,6 @@ func (s Status) metrics() func(context.Context, api.Caller, api.None) (http.Hand
 	return func(context.Context, api.Caller, api.None) (http.Handler, error) { return handler, nil }
 }
 
-func (s Status) rename(ctx context.Context, by api.Caller, in api.RenameRequest) error {
+func (s Status) rename(ctx context.Context, by api.Caller, in boxapi.RenameRequest) error {
 	return s.Circle.RenameBoxAndHouse(ctx, by.Account, in.HouseName, in.BoxName)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/status"
 	"redhen/appliance/health/systemlog"
 	"redhen/appliance/i18n"
@@ -15,7 +16,7 @@ import (
 // System holds the operations that need neither a circle nor storage. A box that cannot start
 // has them too.
 type System struct {
-	BoxInfo     func() api.BoxInfo
+	BoxInfo     func() boxapi.BoxInfo
 	Log         *systemlog.Recorder
 	Power       *power.Controller                   // nil disables restart and shutdown
 	Status      func(context.Context) status.Report // returns the zero report if the status is unknown
@@ -27,19 +28,19 @@ type System struct {
 // Operations returns the operations of this family.
 func (s System) Operations() []Operation {
 	return []Operation{
-		bind(api.GetBox, s.describe),
-		bindRaw(api.GetOpenAPI, getOpenAPI),
-		bindAction(api.ResetBox, s.reset),
-		bindAction(api.Unlock, s.unlock),
-		bind(api.GetSystemLog, s.log),
-		bind(api.PreviewRestart, s.preview(power.Restart)),
-		bindAction(api.Restart, s.request(power.Restart)),
-		bind(api.PreviewShutdown, s.preview(power.ShutDown)),
-		bindAction(api.ShutDown, s.request(power.ShutDown)),
+		Bind(boxapi.GetBox, s.describe),
+		BindRaw(boxapi.GetOpenAPI, getOpenAPI),
+		BindAction(boxapi.ResetBox, s.reset),
+		BindAction(boxapi.Unlock, s.unlock),
+		Bind(boxapi.GetSystemLog, s.log),
+		Bind(boxapi.PreviewRestart, s.preview(power.Restart)),
+		BindAction(boxapi.Restart, s.request(power.Restart)),
+		Bind(boxapi.PreviewShutdown, s.preview(power.ShutDown)),
+		BindAction(boxapi.ShutDown, s.request(power.ShutDown)),
 	}
 }
 
-func (s System) describe(_ context.Context, by api.Caller, _ api.None) (api.BoxInfo, error) {
+func (s System) describe(_ context.Context, by api.Caller, _ api.None) (boxapi.BoxInfo, error) {
 	info := s.BoxInfo()
 	if by.Credential == api.ByAppPassword {
 		info.ClaimCode = "" // the claim code can reset the keeper's password
@@ -54,7 +55,7 @@ func (s System) reset(context.Context, api.Caller, api.None) error {
 	return s.Reset()
 }
 
-func (s System) unlock(ctx context.Context, _ api.Caller, in api.UnlockRequest) error {
+func (s System) unlock(ctx context.Context, _ api.Caller, in boxapi.UnlockRequest) error {
 	if s.BoxInfo().DegradedReason.IsZero() {
 		return i18n.Refusal("not-locked", "ops.not-locked")
 	}
@@ -69,12 +70,12 @@ func (s System) log(context.Context, api.Caller, api.None) (systemlog.Snapshot, 
 	return s.Log.Snapshot(), nil
 }
 
-func (s System) preview(action power.Action) func(context.Context, api.Caller, api.None) (api.PowerPreview, error) {
-	return func(ctx context.Context, by api.Caller, _ api.None) (api.PowerPreview, error) {
+func (s System) preview(action power.Action) func(context.Context, api.Caller, api.None) (boxapi.PowerPreview, error) {
+	return func(ctx context.Context, by api.Caller, _ api.None) (boxapi.PowerPreview, error) {
 		if err := s.Power.Check(action); err != nil {
-			return api.PowerPreview{}, err
+			return boxapi.PowerPreview{}, err
 		}
-		return api.PowerPreview{Description: s.Power.Describe(by.Translator, action), OutageText: power.DescribeOutage(by.Translator, s.Status(ctx))}, nil
+		return boxapi.PowerPreview{Description: s.Power.Describe(by.Translator, action), OutageText: power.DescribeOutage(by.Translator, s.Status(ctx))}, nil
 	}
 }
 

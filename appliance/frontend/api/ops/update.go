@@ -9,6 +9,7 @@ import (
 
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/i18n"
 	"redhen/appliance/system/update"
 	"redhen/images/layout"
@@ -25,9 +26,9 @@ type Updates struct {
 // Operations returns the operations of this family.
 func (s Updates) Operations() []Operation {
 	return []Operation{
-		bind(api.GetUpdateStatus, s.status),
-		bind(api.RequestUpdate, s.request),
-		bindRaw(api.InstallUpdate, s.install),
+		Bind(boxapi.GetUpdateStatus, s.status),
+		Bind(boxapi.RequestUpdate, s.request),
+		BindRaw(boxapi.InstallUpdate, s.install),
 	}
 }
 
@@ -51,13 +52,13 @@ var _ UpdateInstaller = (*update.Updater)(nil)
 // maxPostponeHours is the longest time for which updates can be postponed, in hours.
 const maxPostponeHours = 90 * 24
 
-var errUpdatesDisabled = i18n.Refusal(api.CodeUpdate, "install.disabled")
+var errUpdatesDisabled = i18n.Refusal(boxapi.CodeUpdate, "install.disabled")
 
-func (s Updates) status(_ context.Context, by api.Caller, _ api.None) (api.UpdateStatus, error) {
+func (s Updates) status(_ context.Context, by api.Caller, _ api.None) (boxapi.UpdateStatus, error) {
 	if s.Installer == nil {
-		return api.UpdateStatus{}, errUpdatesDisabled
+		return boxapi.UpdateStatus{}, errUpdatesDisabled
 	}
-	u := api.UpdateStatus{Release: s.Installer.RunningRelease().ReleaseName, ReleaseNumber: s.Installer.RunningRelease().ReleaseNumber, PostponedUntil: s.Installer.PostponedUntil()}
+	u := boxapi.UpdateStatus{Release: s.Installer.RunningRelease().ReleaseName, ReleaseNumber: s.Installer.RunningRelease().ReleaseNumber, PostponedUntil: s.Installer.PostponedUntil()}
 	u.IndexURL, u.IsYearOld = s.Installer.IndexURL(), update.IsYearOld(s.Installer.RunningRelease(), time.Now())
 	if c := s.Installer.CheckState(); u.IndexURL != "" {
 		u.ChecksDaily, u.IsUnattended, u.CheckedAt, u.AvailableRelease = !c.IsDisabled, c.IsUnattended, c.CheckedAt, c.Available(time.Now())
@@ -70,19 +71,19 @@ func (s Updates) status(_ context.Context, by api.Caller, _ api.None) (api.Updat
 	}
 	var err error
 	if u.IsReleaseOnTrial, err = s.Installer.OnTrial(); err != nil {
-		return api.UpdateStatus{}, err
+		return boxapi.UpdateStatus{}, err
 	}
 	if s.Circle.IsClaimed() {
 		settings, err := s.Circle.BoxSettings()
 		if err != nil {
-			return api.UpdateStatus{}, err
+			return boxapi.UpdateStatus{}, err
 		}
 		u.IsReleasePinned = settings.NoAutoUpdate
 	}
 	return u, nil
 }
 
-func (s Updates) request(ctx context.Context, by api.Caller, in api.UpdateRequest) (u api.UpdateStatus, err error) {
+func (s Updates) request(ctx context.Context, by api.Caller, in boxapi.UpdateRequest) (u boxapi.UpdateStatus, err error) {
 	if s.Installer != nil && s.Installer.IndexURL() != "" {
 		in = resolveUpdatePolicy(in)
 	}
@@ -92,7 +93,7 @@ func (s Updates) request(ctx context.Context, by api.Caller, in api.UpdateReques
 	case in.PostponeHours != nil && (*in.PostponeHours < 0 || *in.PostponeHours > maxPostponeHours):
 		return u, i18n.Refusal(api.CodeBadRequest, "install.postpone-limit")
 	case (in.CheckDaily != nil || in.Unattended != nil) && s.Installer.IndexURL() == "":
-		return u, i18n.Refusal(api.CodeUpdate, update.MessageKey(update.ErrNoIndexURL))
+		return u, i18n.Refusal(boxapi.CodeUpdate, update.MessageKey(update.ErrNoIndexURL))
 	case in.PinRelease != nil && !s.Circle.IsClaimed():
 		return u, circle.ErrNoCircle
 	case in.PinRelease != nil:
@@ -118,7 +119,7 @@ func (s Updates) request(ctx context.Context, by api.Caller, in api.UpdateReques
 	}
 	if err != nil {
 		s.Logger.Warn("update refused", "err", err)
-		return u, i18n.Refusal(api.CodeUpdate, update.MessageKey(err))
+		return u, i18n.Refusal(boxapi.CodeUpdate, update.MessageKey(err))
 	}
 	u, err = s.status(ctx, by, api.None{})
 	u.Installed = installed
@@ -127,7 +128,7 @@ func (s Updates) request(ctx context.Context, by api.Caller, in api.UpdateReques
 
 // resolveUpdatePolicy keeps a box from being both pinned and set to install unattended: choosing
 // one ends the other.
-func resolveUpdatePolicy(in api.UpdateRequest) api.UpdateRequest {
+func resolveUpdatePolicy(in boxapi.UpdateRequest) boxapi.UpdateRequest {
 	if in.PinRelease != nil && *in.PinRelease {
 		in.Unattended = new(false)
 	} else if in.Unattended != nil && *in.Unattended {
@@ -136,7 +137,7 @@ func resolveUpdatePolicy(in api.UpdateRequest) api.UpdateRequest {
 	return in
 }
 
-func (s Updates) install(context.Context, api.Caller, api.UpdateFile) (http.Handler, error) {
+func (s Updates) install(context.Context, api.Caller, boxapi.UpdateFile) (http.Handler, error) {
 	if s.Installer == nil {
 		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			http.Error(w, errUpdatesDisabled.Error(), http.StatusUnprocessableEntity)

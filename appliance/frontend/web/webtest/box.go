@@ -21,6 +21,7 @@ import (
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -36,11 +37,9 @@ type Box struct {
 // NewBox returns a Box whose spaces are empty.
 func NewBox(t testing.TB) *Box { return &Box{T: t, spaceStores: map[string]*spacetest.Store{}} }
 
-// MountRoutes makes the box serve the handlers in routes that require a login. The calling test must be
-// in a directory two levels below package web, because the template of the error page is loaded
-// from "../..".
+// MountRoutes makes the box serve the handlers in routes that require a login.
 func (b *Box) MountRoutes(routes ...page.Routes) {
-	folders := []fs.FS{os.DirFS("../..")}
+	folders := []fs.FS{os.DirFS(testkit.RepositoryPath("appliance/frontend/web"))}
 	for _, r := range routes {
 		folders = append(folders, r.Templates)
 	}

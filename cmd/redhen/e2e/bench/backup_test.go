@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/backups/backupapi"
 )
 
 // commandCost is what a command costs, together with the box that does its work.
@@ -92,7 +92,7 @@ func TestBackup_BesideRestic(t *testing.T) {
 	t.Setenv("RESTIC_CACHE_DIR", filepath.Join(dir, "cache"))
 	t.Setenv("RESTIC_PASSWORD", testPassword)
 	runMeasured(t, nil, "", "restic", "init")
-	var added api.BackupCode
+	var added backupapi.BackupCode
 	must(t, json.Unmarshal(runMeasured(t, nil, testPassword+"\n", *programFlag, "--state", b.StateDir, "backup", "add", "--dir", filepath.Join(dir, "redhen"), "--keeper", "keeper-"+b.name, "--json").output, &added))
 
 	compare := func(row string, own, restic commandCost) {

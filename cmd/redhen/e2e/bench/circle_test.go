@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/status"
 	"redhen/cmd/redhen/boxproc"
 )
@@ -63,14 +63,14 @@ func (b *testBox) process() processID { return processID(b.PID()) }
 
 // addBox creates the circle if b is the first box. Otherwise it invites b and has it join.
 func (c testCircle) addBox(t *testing.T, b *testBox) {
-	keeper := api.KeeperCredentials{Login: "keeper-" + b.name, Password: testPassword}
+	keeper := boxapi.KeeperCredentials{Login: "keeper-" + b.name, Password: testPassword}
 	if b == c.boxes[0] {
-		must(t, api.CreateCircle.Run(t.Context(), b.Client, api.CreateCircleRequest{CircleName: "Hens", HouseName: b.name, BoxName: "box-" + b.name, KeeperCredentials: keeper}))
+		must(t, boxapi.CreateCircle.Run(t.Context(), b.Client, boxapi.CreateCircleRequest{CircleName: "Hens", HouseName: b.name, BoxName: "box-" + b.name, KeeperCredentials: keeper}))
 		return
 	}
-	ticket, err := api.InviteBox.Call(t.Context(), c.boxes[0].Client, api.InviteBoxRequest{AutoApprove: true})
+	ticket, err := boxapi.InviteBox.Call(t.Context(), c.boxes[0].Client, boxapi.InviteBoxRequest{AutoApprove: true})
 	must(t, err)
-	must(t, api.JoinCircle.Run(t.Context(), b.Client, api.JoinRequest{TicketText: ticket.Text, HouseName: b.name, BoxName: "box-" + b.name, KeeperCredentials: keeper}, func(api.JoinProgress) {}))
+	must(t, boxapi.JoinCircle.Run(t.Context(), b.Client, boxapi.JoinRequest{TicketText: ticket.Text, HouseName: b.name, BoxName: "box-" + b.name, KeeperCredentials: keeper}, func(boxapi.JoinProgress) {}))
 }
 
 // waitUntilReplicated waits until every box reports that all spaces are replicated to all houses
@@ -79,7 +79,7 @@ func (c testCircle) waitUntilReplicated(t *testing.T) {
 	t.Helper()
 	for _, b := range c.boxes {
 		eventually(t, func() error {
-			r, err := api.GetStatus.Get(t.Context(), b.Client)
+			r, err := boxapi.GetStatus.Get(t.Context(), b.Client)
 			if err != nil || c.isReplicated(r) {
 				return err
 			}
@@ -106,9 +106,9 @@ func (c testCircle) isReplicated(r status.Report) bool {
 // addUser creates an account and an app password at a box. It returns when the user's space is in
 // all houses and every box accepts the app password.
 func (c testCircle) addUser(t *testing.T, at *testBox, login string) testUser {
-	_, err := api.AddAccount.Call(t.Context(), at.Client, api.AddAccountRequest{Login: login, FullName: login, Password: testPassword})
+	_, err := boxapi.AddAccount.Call(t.Context(), at.Client, boxapi.AddAccountRequest{Login: login, FullName: login, Password: testPassword})
 	must(t, err)
-	appPassword, err := api.AddAppPassword.Call(t.Context(), at.Client, api.AddAppPasswordRequest{Login: login, Label: "laptop"})
+	appPassword, err := boxapi.AddAppPassword.Call(t.Context(), at.Client, boxapi.AddAppPasswordRequest{Login: login, Label: "laptop"})
 	must(t, err)
 	p := testUser{login, appPassword.Password}
 	c.waitUntilReplicated(t)
@@ -123,7 +123,7 @@ func (c testCircle) addUser(t *testing.T, at *testBox, login string) testUser {
 func (c testCircle) shardLeaders(t *testing.T, b *testBox) map[string]*testBox {
 	boxes := map[string]*testBox{}
 	for _, other := range c.boxes {
-		info, err := api.GetBox.Get(t.Context(), other.Client)
+		info, err := boxapi.GetBox.Get(t.Context(), other.Client)
 		must(t, err)
 		boxes[info.ID.Short()] = other
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/feature/encryption"
 	"redhen/appliance/frontend/api"
 	"redhen/board/disk/fscrypt/fscrypttest"
 )
@@ -59,14 +60,14 @@ func TestEncryption_CPUTimePerGB(t *testing.T) {
 
 // encrypt turns on encryption at a box that is alone in its circle, and waits until it is locked.
 func (b *testBox) encrypt(t *testing.T) {
-	for _, op := range []api.Op[api.LockRequest, api.LockResult]{api.EnableLock, api.SetLockMode} {
+	for _, op := range []api.Op[encryption.LockRequest, encryption.LockResult]{encryption.EnableLock, encryption.SetLockMode} {
 		eventually(t, func() error {
-			_, err := op.Call(t.Context(), b.Client, api.LockRequest{KeeperLogin: "keeper-" + b.name, Password: testPassword, Mode: "always"})
+			_, err := op.Call(t.Context(), b.Client, encryption.LockRequest{KeeperLogin: "keeper-" + b.name, Password: testPassword, Mode: "always"})
 			return err
 		})
 	}
 	eventually(t, func() error {
-		s, err := api.GetLockStatus.Get(t.Context(), b.Client)
+		s, err := encryption.GetLockStatus.Get(t.Context(), b.Client)
 		if err == nil && (len(s.Boxes) != 1 || s.Boxes[0].State != "locked") {
 			err = fmt.Errorf("the status is %+v", s)
 		}

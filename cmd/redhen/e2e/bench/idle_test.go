@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 )
 
 const (
@@ -33,7 +33,7 @@ func TestIdle_ResourceUsage(t *testing.T) {
 	t.Parallel()
 	c, e := newThreeHouseCircle(t), newEtcdCluster(t)
 	for i := len(c.boxes); i < 100; i++ {
-		_, err := api.AddAccount.Call(t.Context(), c.boxes[i%3].Client, api.AddAccountRequest{Login: fmt.Sprint("person", i), Password: testPassword})
+		_, err := boxapi.AddAccount.Call(t.Context(), c.boxes[i%3].Client, boxapi.AddAccountRequest{Login: fmt.Sprint("person", i), Password: testPassword})
 		must(t, err)
 	}
 	c.waitUntilReplicated(t)

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 	"redhen/raftnode/raftnodetest"
@@ -34,7 +34,7 @@ func TestMillion_StartSearchAndStop(t *testing.T) {
 	disk := newLoopDisk(t)
 	c := newCircle(t, disk.mountPoint)
 	b := c.boxes[0]
-	appPassword, err := api.AddAppPassword.Call(t.Context(), b.Client, api.AddAppPasswordRequest{Login: "keeper-" + b.name, Label: "laptop"})
+	appPassword, err := boxapi.AddAppPassword.Call(t.Context(), b.Client, boxapi.AddAppPasswordRequest{Login: "keeper-" + b.name, Label: "laptop"})
 	must(t, err)
 	d := testUser{"keeper-" + b.name, appPassword.Password}.clientFor(b)
 	d.putMany(t, "notes", 16, 20e3, d.putFile) // the million files that are generated below reuse the contents of these 16

@@ -18,7 +18,7 @@ import (
 
 	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/photos/thumbstore"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/media/photometa"
 	"redhen/appliance/media/phototest"
 	"redhen/provision/statedir"
@@ -107,7 +107,7 @@ func (p processID) cpuTimeWithChildren(t *testing.T) time.Duration {
 func TestLibrary_Memory(t *testing.T) {
 	requireTools(t)
 	b := newCircle(t, t.TempDir()).boxes[0]
-	appPassword, err := api.AddAppPassword.Call(t.Context(), b.Client, api.AddAppPasswordRequest{Login: "keeper-" + b.name, Label: "laptop"})
+	appPassword, err := boxapi.AddAppPassword.Call(t.Context(), b.Client, boxapi.AddAppPasswordRequest{Login: "keeper-" + b.name, Label: "laptop"})
 	must(t, err)
 	d := testUser{"keeper-" + b.name, appPassword.Password}.clientFor(b)
 	browser := d.newWebSession(t)

@@ -23,8 +23,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"redhen/appliance/feature/buckets/bucketapi"
 	"redhen/appliance/feature/buckets/s3/s3test"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/services/serviceapi"
 	"redhen/provision/statedir"
 	"redhen/raftnode/raftnodetest"
 )
@@ -72,10 +73,10 @@ func (c s3Client) putSmall(key string, header ...string) error {
 func (c testCircle) newBucket(t *testing.T) (clients []s3Client) {
 	client, keeper := c.boxes[0].Client, "keeper-"+c.boxes[0].name
 	eventually(t, func() error { // a new circle raises its format level first
-		_, err := api.CreateBucket.Call(t.Context(), client, api.CreateBucketRequest{As: keeper, Name: benchBucket})
+		_, err := bucketapi.CreateBucket.Call(t.Context(), client, bucketapi.CreateBucketRequest{As: keeper, Name: benchBucket})
 		return err
 	})
-	key, err := api.CreateAccessKey.Call(t.Context(), client, api.AccessKeyRequest{As: keeper, Bucket: benchBucket})
+	key, err := bucketapi.CreateAccessKey.Call(t.Context(), client, bucketapi.AccessKeyRequest{As: keeper, Bucket: benchBucket})
 	must(t, err)
 	c.waitUntilReplicated(t)
 	for _, b := range c.boxes {
@@ -123,9 +124,9 @@ func TestS3_SmallObjects(t *testing.T) {
 func (c testCircle) startService(t *testing.T) s3Client {
 	const script = `echo $AWS_ENDPOINT_URL/$REDHEN_BUCKET $AWS_ACCESS_KEY_ID $AWS_SECRET_ACCESS_KEY >"$0"; exec sleep 600`
 	b, dir := c.boxes[0], t.TempDir()
-	_, err := api.CreateService.Call(t.Context(), b.Client, api.CreateServiceRequest{Service: "toots", As: "keeper-" + b.name, ServiceSettings: api.ServiceSettings{}})
+	_, err := serviceapi.CreateService.Call(t.Context(), b.Client, serviceapi.CreateServiceRequest{Service: "toots", As: "keeper-" + b.name, ServiceSettings: serviceapi.ServiceSettings{}})
 	must(t, err)
-	token, err := api.AddRunnerToken.Call(t.Context(), b.Client, api.RunnerTokenRequest{Service: "toots", As: "keeper-" + b.name})
+	token, err := serviceapi.AddRunnerToken.Call(t.Context(), b.Client, serviceapi.RunnerTokenRequest{Service: "toots", As: "keeper-" + b.name})
 	must(t, err)
 	c.waitUntilReplicated(t)
 	tokenFile, settingsFile := filepath.Join(dir, "token"), filepath.Join(dir, "settings")

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/sitehost/site"
+	"redhen/appliance/feature/websites/siteapi"
 )
 
 // TestSite_FirstEdit measures the first save in the editor of a site with 5,000 files: after 25 s
@@ -29,7 +30,7 @@ func TestSite_FirstEdit(t *testing.T) {
 		files[fmt.Sprintf("%d/%d.md", n%50, n)] = &fstest.MapFile{Data: fmt.Append(nil, "Page ", n)}
 	}
 	eventually(t, func() error { // a new circle takes a moment to reach the format level of sites
-		_, err := b.PublishFolder(t.Context(), "eggs", d.login, "", files)
+		_, err := siteapi.PublishFolder(t.Context(), b.Client, "eggs", d.login, "", files)
 		return err
 	})
 	c.waitUntilReplicated(t)

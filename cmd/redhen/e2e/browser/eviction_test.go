@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/status"
 	"redhen/provision/testtier/testkit"
 )
@@ -121,16 +121,16 @@ func setUpCircleWithBoxlessUsers(t testing.TB) (mill, oak, hill *testBox) {
 			t.Fatal(err)
 		}
 	}
-	join := func(at *testBox, name string, keeper api.KeeperCredentials) {
-		ticket, err := api.InviteBox.Call(ctx, mill.Client, api.InviteBoxRequest{AutoApprove: true})
+	join := func(at *testBox, name string, keeper boxapi.KeeperCredentials) {
+		ticket, err := boxapi.InviteBox.Call(ctx, mill.Client, boxapi.InviteBoxRequest{AutoApprove: true})
 		must(nil, err)
-		must(nil, api.JoinCircle.Run(ctx, at.Client, api.JoinRequest{TicketText: ticket.Text, HouseName: name, BoxName: name, KeeperCredentials: keeper}, func(api.JoinProgress) {}))
+		must(nil, boxapi.JoinCircle.Run(ctx, at.Client, boxapi.JoinRequest{TicketText: ticket.Text, HouseName: name, BoxName: name, KeeperCredentials: keeper}, func(boxapi.JoinProgress) {}))
 	}
-	must(nil, api.CreateCircle.Run(ctx, mill.Client, api.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "Mill Lane", KeeperCredentials: api.KeeperCredentials{Login: "anna", FullName: "Anna", Password: annaPassword}}))
-	join(oak, "Oak Street", api.KeeperCredentials{Login: "ben", FullName: "Ben", Password: benPassword})
-	join(hill, "Hill Farm", api.KeeperCredentials{Login: "dora", FullName: "Dora", Password: benPassword})
-	must(api.AddAccount.Call(ctx, mill.Client, api.AddAccountRequest{Login: "clara", FullName: "Clara", Password: claraPassword}))
-	must(api.AddAccount.Call(ctx, mill.Client, api.AddAccountRequest{Login: "emil", FullName: "Emil", Password: claraPassword}))
+	must(nil, boxapi.CreateCircle.Run(ctx, mill.Client, boxapi.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "Mill Lane", KeeperCredentials: boxapi.KeeperCredentials{Login: "anna", FullName: "Anna", Password: annaPassword}}))
+	join(oak, "Oak Street", boxapi.KeeperCredentials{Login: "ben", FullName: "Ben", Password: benPassword})
+	join(hill, "Hill Farm", boxapi.KeeperCredentials{Login: "dora", FullName: "Dora", Password: benPassword})
+	must(boxapi.AddAccount.Call(ctx, mill.Client, boxapi.AddAccountRequest{Login: "clara", FullName: "Clara", Password: claraPassword}))
+	must(boxapi.AddAccount.Call(ctx, mill.Client, boxapi.AddAccountRequest{Login: "emil", FullName: "Emil", Password: claraPassword}))
 	mill.waitForSpaceStatus(t, "", func(s status.Space) bool { return s.VotingHouseCount == 3 })
 	return mill, oak, hill
 }
@@ -140,7 +140,7 @@ func setUpCircleWithBoxlessUsers(t testing.TB) (mill, oak, hill *testBox) {
 func (tb *testBox) waitForSpaceStatus(t testing.TB, name string, cond func(status.Space) bool) {
 	t.Helper()
 	testkit.Eventually(t, pageTimeout, 300*time.Millisecond, func() error {
-		r, err := api.GetStatus.Get(t.Context(), tb.Client)
+		r, err := boxapi.GetStatus.Get(t.Context(), tb.Client)
 		if s, found := r.SpaceByName(name); err != nil || !found || !cond(s) {
 			return fmt.Errorf("the space of %q: %+v, %v", name, s, err)
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/provision/testtier"
 )
 
@@ -23,8 +23,8 @@ const maxGridTop = 260
 // newGridOwner creates a circle, and returns its box and a 390×780 phone on which Anna is logged in.
 func newGridOwner(t *testing.T) (*phoneBrowser, *testBox) {
 	mill := newTestBox(t, t.TempDir(), "mill")
-	create := api.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "mill", KeeperCredentials: api.KeeperCredentials{Login: "anna", Password: annaPassword}}
-	if err := api.CreateCircle.Run(t.Context(), mill.Client, create); err != nil {
+	create := boxapi.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "mill", KeeperCredentials: boxapi.KeeperCredentials{Login: "anna", Password: annaPassword}}
+	if err := boxapi.CreateCircle.Run(t.Context(), mill.Client, create); err != nil {
 		t.Fatal(err)
 	}
 	p := newPhoneBrowser(t, "Anna", "")
@@ -46,12 +46,12 @@ func TestGrid_StartsNearTheTopAfterAFire(t *testing.T) {
 	p.uploadPhotos(writeDatedPhotos(t, 12, time.Now().AddDate(-1, 0, 1), 9*time.Hour))
 	p.checkGridTop("alone", mill.URL()+"/")
 	oak := newTestBox(t, t.TempDir(), "oak")
-	ticket, err := api.InviteBox.Call(t.Context(), mill.Client, api.InviteBoxRequest{AutoApprove: true})
+	ticket, err := boxapi.InviteBox.Call(t.Context(), mill.Client, boxapi.InviteBoxRequest{AutoApprove: true})
 	if err != nil {
 		t.Fatal(err)
 	}
-	join := api.JoinRequest{TicketText: ticket.Text, HouseName: "Oak Street", BoxName: "oak", KeeperCredentials: api.KeeperCredentials{Login: "ben", Password: benPassword}}
-	if err := api.JoinCircle.Run(t.Context(), oak.Client, join, func(api.JoinProgress) {}); err != nil {
+	join := boxapi.JoinRequest{TicketText: ticket.Text, HouseName: "Oak Street", BoxName: "oak", KeeperCredentials: boxapi.KeeperCredentials{Login: "ben", Password: benPassword}}
+	if err := boxapi.JoinCircle.Run(t.Context(), oak.Client, join, func(boxapi.JoinProgress) {}); err != nil {
 		t.Fatal(err)
 	}
 	p.pollPageForText(mill.URL()+"/", "Backed up in 2 houses.")

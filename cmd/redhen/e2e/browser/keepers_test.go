@@ -7,7 +7,8 @@ import (
 	"os"
 	"testing"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/handovers"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/cmd/redhen/boxproc"
 )
 
@@ -103,15 +104,15 @@ func setUpThreeKeepers(t testing.TB) (mill, oak, hill *testBox) {
 			t.Fatal(err)
 		}
 	}
-	must(api.CreateCircle.Run(t.Context(), mill.Client, api.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "Mill Lane", KeeperCredentials: api.KeeperCredentials{Login: "anna", FullName: "Anna Brown", Password: annaPassword}}))
-	for h, j := range map[*testBox]api.JoinRequest{
-		oak:  {HouseName: "Oak Street", KeeperCredentials: api.KeeperCredentials{Login: "ben", FullName: "Ben Carter", Password: benPassword}},
-		hill: {HouseName: "Hill Top", KeeperCredentials: api.KeeperCredentials{Login: "clara", FullName: "Clara Dale", Password: claraPassword}},
+	must(boxapi.CreateCircle.Run(t.Context(), mill.Client, boxapi.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "Mill Lane", KeeperCredentials: boxapi.KeeperCredentials{Login: "anna", FullName: "Anna Brown", Password: annaPassword}}))
+	for h, j := range map[*testBox]boxapi.JoinRequest{
+		oak:  {HouseName: "Oak Street", KeeperCredentials: boxapi.KeeperCredentials{Login: "ben", FullName: "Ben Carter", Password: benPassword}},
+		hill: {HouseName: "Hill Top", KeeperCredentials: boxapi.KeeperCredentials{Login: "clara", FullName: "Clara Dale", Password: claraPassword}},
 	} {
-		ticket, err := api.InviteBox.Call(t.Context(), mill.Client, api.InviteBoxRequest{AutoApprove: true})
+		ticket, err := boxapi.InviteBox.Call(t.Context(), mill.Client, boxapi.InviteBoxRequest{AutoApprove: true})
 		must(err)
 		j.TicketText, j.BoxName = ticket.Text, j.HouseName
-		must(api.JoinCircle.Run(t.Context(), h.Client, j, func(api.JoinProgress) {}))
+		must(boxapi.JoinCircle.Run(t.Context(), h.Client, j, func(boxapi.JoinProgress) {}))
 	}
 	return mill, oak, hill
 }
@@ -120,7 +121,7 @@ func setUpThreeKeepers(t testing.TB) (mill, oak, hill *testBox) {
 // keeper enters this code to prove physical presence at the box.
 func (tb *testBox) readKeeperCode(t testing.TB) string {
 	t.Helper()
-	var shown api.PresenceCode
+	var shown handovers.PresenceCode
 	out, err := boxproc.RunCommand(t.Context(), os.Getenv(boxproc.ProgramEnvVar), tb.StateDir, "", "keeper", "code")
 	if err == nil {
 		err = json.Unmarshal(out, &shown)

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/provision/testtier/testkit"
 )
@@ -121,7 +121,7 @@ func (p *phoneBrowser) checkConcurrentRename(other *phoneBrowser, firstBox, seco
 func (p *phoneBrowser) waitUntilReplicated(at *testBox) {
 	p.t.Helper()
 	testkit.Eventually(p.t, 2*pageTimeout, 500*time.Millisecond, func() error {
-		if r, err := api.GetStatus.Get(p.t.Context(), at.Client); err != nil || !r.IsFullyReplicated() {
+		if r, err := boxapi.GetStatus.Get(p.t.Context(), at.Client); err != nil || !r.IsFullyReplicated() {
 			return fmt.Errorf("not settled: %v\n%s", err, boxproc.FormatStatus(r))
 		}
 		return nil

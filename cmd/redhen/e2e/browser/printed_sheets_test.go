@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/gifts/giftcard"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/i18n"
 	"redhen/provision/pair/qr"
 	"redhen/provision/testtier/testkit"
@@ -71,15 +71,15 @@ func TestPrintedSheets_FitOnePage(t *testing.T) {
 // addHouse lets a new box with a new keeper join the circle of inviter.
 func addHouse(t *testing.T, inviter *testBox, number int) {
 	name := fmt.Sprint("box", number)
-	ticket, err := api.InviteBox.Call(t.Context(), inviter.Client, api.InviteBoxRequest{AutoApprove: true})
+	ticket, err := boxapi.InviteBox.Call(t.Context(), inviter.Client, boxapi.InviteBoxRequest{AutoApprove: true})
 	testkit.Must(t, err)
-	join := api.JoinRequest{
+	join := boxapi.JoinRequest{
 		TicketText:        ticket.Text,
 		HouseName:         fmt.Sprint("Upper Chestnut Avenue ", number),
 		BoxName:           name,
-		KeeperCredentials: api.KeeperCredentials{Login: name, FullName: fmt.Sprint("Alexandra Winterbottom ", number), Password: benPassword},
+		KeeperCredentials: boxapi.KeeperCredentials{Login: name, FullName: fmt.Sprint("Alexandra Winterbottom ", number), Password: benPassword},
 	}
-	testkit.Must(t, api.JoinCircle.Run(t.Context(), newTestBox(t, t.TempDir(), name).Client, join, func(api.JoinProgress) {}))
+	testkit.Must(t, boxapi.JoinCircle.Run(t.Context(), newTestBox(t, t.TempDir(), name).Client, join, func(boxapi.JoinProgress) {}))
 }
 
 // TestPrintedSheets_GiftCardFitsOnePage prints the card with all of its optional parts.

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/provision/testtier/testkit"
 )
@@ -47,7 +47,7 @@ func (tb *testBox) uploadFillerFile(t testing.TB, login, password, name string) 
 // joinByCLI has the box join a circle through the command line. Its keeper gets Ben's password.
 func (tb *testBox) joinByCLI(t testing.TB, inviter *testBox, houseName, keeper string) {
 	t.Helper()
-	ticket, err := api.InviteBox.Call(t.Context(), inviter.Client, api.InviteBoxRequest{})
+	ticket, err := boxapi.InviteBox.Call(t.Context(), inviter.Client, boxapi.InviteBoxRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +57,7 @@ func (tb *testBox) joinByCLI(t testing.TB, inviter *testBox, houseName, keeper s
 		joined <- err
 	}()
 	eventually(t, name+" asks to join", func() bool {
-		return api.ApproveBox.Run(t.Context(), inviter.Client, api.PendingBoxRequest{Box: name}) == nil
+		return boxapi.ApproveBox.Run(t.Context(), inviter.Client, boxapi.PendingBoxRequest{Box: name}) == nil
 	})
 	if err := <-joined; err != nil {
 		t.Fatal(err)
@@ -72,7 +72,7 @@ func eventually(t testing.TB, what string, cond func() bool) {
 // storageUsage returns the number of bytes of chunks on the box, and the number of houses that have
 // a complete copy of Anna's files.
 func (tb *testBox) storageUsage(t testing.TB) (bytes int64, houses int) {
-	r, _ := api.GetStatus.Get(t.Context(), tb.Client) // on error, the empty report yields zeros
+	r, _ := boxapi.GetStatus.Get(t.Context(), tb.Client) // on error, the empty report yields zeros
 	for _, house := range r.Houses {
 		if house.IsLocal {
 			bytes = house.Boxes[0].UsedBytes
@@ -103,7 +103,7 @@ func TestQuota_MovesCopyToNewHouse(t *testing.T) {
 	p.tap("Save")
 	p.waitForText("Saved. Moving backups")
 	eventually(t, "the box has counted", func() bool {
-		r, _ := api.GetQuota.Get(t.Context(), hill.Client)
+		r, _ := boxapi.GetQuota.Get(t.Context(), hill.Client)
 		return r.BytesUsedByNonKeepers > r.LimitBytes
 	})
 	p.navigate(hill.URL() + "/box")
@@ -146,7 +146,7 @@ func TestQuota_ReservesSpaceForKeeper(t *testing.T) {
 	p := newPhoneBrowser(t, "Anna", "")
 	p.createCircle(mill)
 	oak.joinByCLI(t, mill, "Oak Street", "ben")
-	eventually(t, "both houses decide", func() bool { r, _ := api.GetStatus.Get(t.Context(), mill.Client); return r.IsFullyReplicated() })
+	eventually(t, "both houses decide", func() bool { r, _ := boxapi.GetStatus.Get(t.Context(), mill.Client); return r.IsFullyReplicated() })
 	for i := 0; mill.uploadFillerFile(t, "anna", annaPassword, fmt.Sprint("film", i)) == 2; i++ {
 	}
 	p.navigate(mill.URL() + "/")

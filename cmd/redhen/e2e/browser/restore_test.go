@@ -11,7 +11,9 @@ import (
 	"syscall"
 	"testing"
 
+	"redhen/appliance/feature/backups/backupapi"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/provision/testtier/testkit"
 )
 
@@ -20,16 +22,16 @@ func TestRestore_BlankBoxBecomesTheCircle(t *testing.T) {
 	dir, backups := t.TempDir(), t.TempDir()
 	mill, blank := newTestBox(t, dir, "mill"), newTestBox(t, dir, "blank")
 	anna, client := newPhoneBrowser(t, "Anna", blank.HTTPAddr), api.NewClient(mill.StateDir)
-	keeper := api.KeeperCredentials{Login: "anna", Password: annaPassword}
-	testkit.Must(t, api.CreateCircle.Run(t.Context(), client, api.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "mill", KeeperCredentials: keeper}))
+	keeper := boxapi.KeeperCredentials{Login: "anna", Password: annaPassword}
+	testkit.Must(t, boxapi.CreateCircle.Run(t.Context(), client, boxapi.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "mill", KeeperCredentials: keeper}))
 	anna.logIn(mill, "anna", annaPassword)
 	anna.navigate(mill.URL() + "/files")
 	anna.uploadFiles([]string{writeTextFile(t, "Diary.txt", strings.Repeat("brown hens ", 20_000))})
 	anna.waitForText("“Diary.txt” uploaded.")
-	added, err := api.AddBackupDirectory.Call(t.Context(), client, api.BackupRequest{Dir: backups, KeeperLogin: "anna", Password: annaPassword})
+	added, err := backupapi.AddBackupDirectory.Call(t.Context(), client, backupapi.BackupRequest{Dir: backups, KeeperLogin: "anna", Password: annaPassword})
 	testkit.Must(t, err)
 	for range 2 {
-		testkit.Must(t, api.RunBackup.Run(t.Context(), client, api.RunBackupRequest{}, func(api.BackupProgress) {}))
+		testkit.Must(t, backupapi.RunBackup.Run(t.Context(), client, backupapi.RunBackupRequest{}, func(backupapi.BackupProgress) {}))
 	}
 	mill.destroy(t)
 	anna.clearCookies() // her session would work at the restored box

@@ -12,14 +12,14 @@ import (
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 )
 
 // TestDesktop_DropsFolderAndOpensManyTabs checks two habits of desktop users: they drop entire
 // folders onto the page, and they never close a tab.
 func TestDesktop_DropsFolderAndOpensManyTabs(t *testing.T) {
 	box := newTestBox(t, t.TempDir(), "mill")
-	if err := api.CreateCircle.Run(t.Context(), box.Client, api.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "mill", KeeperCredentials: api.KeeperCredentials{Login: "anna", Password: annaPassword}}); err != nil {
+	if err := boxapi.CreateCircle.Run(t.Context(), box.Client, boxapi.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "mill", KeeperCredentials: boxapi.KeeperCredentials{Login: "anna", Password: annaPassword}}); err != nil {
 		t.Fatal(err)
 	}
 	p := newPhoneBrowser(t, "Anna", "")
@@ -80,12 +80,12 @@ func TestLayout_FitsGermanAndLongNames(t *testing.T) {
 	p.tap("Kreis erstellen")
 	p.waitForText("Willkommen, Käthe Weiß")
 	p.visitAndCheckPage(mill.URL(), "de-forgot", "/forgot", "Passwort vergessen?")
-	ticket, err := api.InviteBox.Call(t.Context(), mill.Client, api.InviteBoxRequest{AutoApprove: true})
+	ticket, err := boxapi.InviteBox.Call(t.Context(), mill.Client, boxapi.InviteBoxRequest{AutoApprove: true})
 	if err != nil {
 		t.Fatal(err)
 	}
-	join := api.JoinRequest{TicketText: ticket.Text, HouseName: "Дом бабушки у широкой реки", BoxName: "far", KeeperCredentials: api.KeeperCredentials{Login: "ben", Password: benPassword}}
-	if err := api.JoinCircle.Run(t.Context(), far.Client, join, func(api.JoinProgress) {}); err != nil {
+	join := boxapi.JoinRequest{TicketText: ticket.Text, HouseName: "Дом бабушки у широкой реки", BoxName: "far", KeeperCredentials: boxapi.KeeperCredentials{Login: "ben", Password: benPassword}}
+	if err := boxapi.JoinCircle.Run(t.Context(), far.Client, join, func(boxapi.JoinProgress) {}); err != nil {
 		t.Fatal(err)
 	}
 	p.visitAndCheckPage(mill.URL(), "de-home", "/", "In 2 Häusern gesichert.")

@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/status"
 	"redhen/provision/testtier"
 )
@@ -110,7 +110,7 @@ func (c *testCircle) checkAlbumSync(t testing.TB, program string) {
 	h := c.newKeeperSession(t)
 	membersPath := h.createSharedAlbum("Fest & " + program)
 	dir := "Fest & " + program + " (anna)"
-	appPassword, err := api.AddAppPassword.Call(c.ctx, c.boxes[0].Client, api.AddAppPasswordRequest{Login: "anna", Label: program})
+	appPassword, err := boxapi.AddAppPassword.Call(c.ctx, c.boxes[0].Client, boxapi.AddAppPasswordRequest{Login: "anna", Label: program})
 	if err != nil {
 		t.Fatal(err)
 	}

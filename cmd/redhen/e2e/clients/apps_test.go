@@ -18,7 +18,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/provision/testtier"
 )
 
@@ -180,11 +180,11 @@ func (c *testCircle) checkAppPasswordRevocation(t *testing.T) {
 // to no other user's app.
 func (c *testCircle) checkJoinNotification(t *testing.T) {
 	fresh := startUnclaimedBoxes(t, t.TempDir(), 1).boxes[0]
-	ticket, err := api.InviteBox.Call(c.ctx, c.boxes[0].Client, api.InviteBoxRequest{})
+	ticket, err := boxapi.InviteBox.Call(c.ctx, c.boxes[0].Client, boxapi.InviteBoxRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	go api.JoinCircle.Run(t.Context(), fresh.Client, api.JoinRequest{TicketText: ticket.Text, HouseName: "Hill Farm", BoxName: "lark", KeeperCredentials: api.KeeperCredentials{Login: "dora", Password: testPassword}}, func(api.JoinProgress) {}) // runs until the test ends
+	go boxapi.JoinCircle.Run(t.Context(), fresh.Client, boxapi.JoinRequest{TicketText: ticket.Text, HouseName: "Hill Farm", BoxName: "lark", KeeperCredentials: boxapi.KeeperCredentials{Login: "dora", Password: testPassword}}, func(boxapi.JoinProgress) {}) // runs until the test ends
 	const list = "/ocs/v2.php/apps/notifications/api/v2/notifications?format=json"
 	c.eventually("the keeper's app hears of it", func(context.Context) error {
 		if _, text := c.appRequest(t, 0, "anna", testPassword, "GET", list); !strings.Contains(text, "Hill Farm") || !strings.Contains(text, c.boxes[0].URL()+"/invite/box") {

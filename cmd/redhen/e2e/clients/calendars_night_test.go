@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 )
 
 // TestThunderbird_SyncsThroughRestartAndFire checks Thunderbird's calendar and address book, which
@@ -76,7 +76,7 @@ func TestSharedCalendar_SurvivesFireAtOwnersHouse(t *testing.T) {
 		return
 	}
 	c := newCircle(t, 3)
-	device, err := api.AddAppPassword.Call(c.ctx, c.boxes[0].Client, api.AddAppPasswordRequest{Login: "anna", Label: "laptop"})
+	device, err := boxapi.AddAppPassword.Call(c.ctx, c.boxes[0].Client, boxapi.AddAppPasswordRequest{Login: "anna", Label: "laptop"})
 	if err != nil {
 		t.Fatal(err)
 	}

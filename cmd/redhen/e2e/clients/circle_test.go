@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/status"
 	"redhen/cmd/redhen/boxproc"
 )
@@ -121,24 +121,24 @@ func (c *testCircle) bootstrap() {
 	keepers := []string{"anna", "bela", "cleo"}
 	ctx, cancel := context.WithTimeout(c.ctx, waitTimeout)
 	defer cancel()
-	keeper := func(i int) api.KeeperCredentials {
-		return api.KeeperCredentials{Login: keepers[i], Password: testPassword}
+	keeper := func(i int) boxapi.KeeperCredentials {
+		return boxapi.KeeperCredentials{Login: keepers[i], Password: testPassword}
 	}
 	first := c.boxes[0]
-	err := api.CreateCircle.Run(ctx, first.Client, api.CreateCircleRequest{CircleName: "Hens", HouseName: houseNames()[0], BoxName: boxNames()[0], KeeperCredentials: keeper(0)})
+	err := boxapi.CreateCircle.Run(ctx, first.Client, boxapi.CreateCircleRequest{CircleName: "Hens", HouseName: houseNames()[0], BoxName: boxNames()[0], KeeperCredentials: keeper(0)})
 	for i := 1; err == nil && i < len(c.boxes); i++ {
-		var ticket api.Ticket
-		if ticket, err = api.InviteBox.Call(ctx, first.Client, api.InviteBoxRequest{AutoApprove: true}); err == nil {
-			join := api.JoinRequest{TicketText: ticket.Text, HouseName: houseNames()[i], BoxName: boxNames()[i], KeeperCredentials: keeper(i)}
-			err = api.JoinCircle.Run(ctx, c.boxes[i].Client, join, func(api.JoinProgress) {})
+		var ticket boxapi.Ticket
+		if ticket, err = boxapi.InviteBox.Call(ctx, first.Client, boxapi.InviteBoxRequest{AutoApprove: true}); err == nil {
+			join := boxapi.JoinRequest{TicketText: ticket.Text, HouseName: houseNames()[i], BoxName: boxNames()[i], KeeperCredentials: keeper(i)}
+			err = boxapi.JoinCircle.Run(ctx, c.boxes[i].Client, join, func(boxapi.JoinProgress) {})
 		}
 	}
 	if err == nil {
-		_, err = api.AddAccount.Call(ctx, first.Client, api.AddAccountRequest{Login: testUser, FullName: "Mia", Password: testPassword})
+		_, err = boxapi.AddAccount.Call(ctx, first.Client, boxapi.AddAccountRequest{Login: testUser, FullName: "Mia", Password: testPassword})
 	}
-	var device api.AppPassword
+	var device boxapi.AppPassword
 	if err == nil {
-		device, err = api.AddAppPassword.Call(ctx, first.Client, api.AddAppPasswordRequest{Login: testUser, Label: "all her programs"})
+		device, err = boxapi.AddAppPassword.Call(ctx, first.Client, boxapi.AddAppPasswordRequest{Login: testUser, Label: "all her programs"})
 	}
 	if err != nil {
 		c.t.Fatal(err)
@@ -159,7 +159,7 @@ func (c *testCircle) restartBox(i int) {
 // statusReport returns the status report of box i.
 func (c *testCircle) statusReport(i int) status.Report {
 	c.t.Helper()
-	r, err := api.GetStatus.Get(c.ctx, c.boxes[i].Client)
+	r, err := boxapi.GetStatus.Get(c.ctx, c.boxes[i].Client)
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -171,7 +171,7 @@ func (c *testCircle) statusReport(i int) status.Report {
 func (c *testCircle) waitUntilSettled(boxes ...int) {
 	c.t.Helper()
 	for _, i := range boxes {
-		if err := api.Wait.Run(c.ctx, c.boxes[i].Client, api.WaitRequest{TimeoutSeconds: waitTimeout.Seconds()}); err != nil {
+		if err := boxapi.Wait.Run(c.ctx, c.boxes[i].Client, boxapi.WaitRequest{TimeoutSeconds: waitTimeout.Seconds()}); err != nil {
 			c.t.Fatalf("wait for %s: %v", boxNames()[i], err)
 		}
 	}
@@ -199,7 +199,7 @@ func (c *testCircle) waitForStatus(i int, what string, cond func(status.Report) 
 	c.t.Helper()
 	var last status.Report
 	c.eventually(what, func(ctx context.Context) error {
-		r, err := api.GetStatus.Get(ctx, c.boxes[i].Client)
+		r, err := boxapi.GetStatus.Get(ctx, c.boxes[i].Client)
 		if err != nil {
 			return err
 		}

@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/provision/testtier/testkit"
 )
@@ -162,11 +162,11 @@ func TestCircle_ToleratesWrongClocks(t *testing.T) {
 		})
 		t.Run(name+"/is set right with a ticket out", func(t *testing.T) {
 			c := startBoxesWithClocks(t, wrong, wrong)
-			noError(t, api.CreateCircle.Run(c.ctx, c.boxes[0].Client, api.CreateCircleRequest{CircleName: "Hens", HouseName: "Mill Lane", BoxName: "hen", KeeperCredentials: api.KeeperCredentials{Login: "anna", Password: testPassword}}))
-			ticket, err := api.InviteBox.Call(c.ctx, c.boxes[0].Client, api.InviteBoxRequest{AutoApprove: true})
+			noError(t, boxapi.CreateCircle.Run(c.ctx, c.boxes[0].Client, boxapi.CreateCircleRequest{CircleName: "Hens", HouseName: "Mill Lane", BoxName: "hen", KeeperCredentials: boxapi.KeeperCredentials{Login: "anna", Password: testPassword}}))
+			ticket, err := boxapi.InviteBox.Call(c.ctx, c.boxes[0].Client, boxapi.InviteBoxRequest{AutoApprove: true})
 			noError(t, err)
 			c.setClock(0, time.Now())
-			list, err := api.ListInvites.Get(c.ctx, c.boxes[0].Client)
+			list, err := boxapi.ListInvites.Get(c.ctx, c.boxes[0].Client)
 			noError(t, err)
 			if remaining := time.Until(list.Tickets[0].Expires); remaining < 0 || remaining > time.Hour {
 				t.Fatalf("the ticket holds for %v", remaining)
@@ -175,7 +175,7 @@ func TestCircle_ToleratesWrongClocks(t *testing.T) {
 			form := url.Values{"ticket": {ticket.Text}, "house": {"Oak Street"}, "box": {"finch"}, "person": {"Bela"}, "login": {"bela"}, "password": {testPassword}}
 			bela.postForm(1, "/join", form)
 			c.eventually("it has joined", func(ctx context.Context) error {
-				_, err := api.ListAppPasswords.Call(ctx, c.boxes[1].Client, api.AccountRequest{Login: "bela"})
+				_, err := boxapi.ListAppPasswords.Call(ctx, c.boxes[1].Client, boxapi.AccountRequest{Login: "bela"})
 				return err
 			})
 			bela.postForm(1, "/login", form)

@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"redhen/appliance/appliancetest/corrupt"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/status"
 	"redhen/cmd/redhen/boxproc"
 )
@@ -138,7 +138,7 @@ func (f damageFixture) checkRow(row corrupt.DamageTableRow, h corrupt.Damage) {
 // firstBoxFaults returns the faults that the first box reports, even if it is running in degraded
 // mode.
 func (f damageFixture) firstBoxFaults() []status.Fault {
-	if info, err := api.GetBox.Get(f.ctx, f.boxes[0].Client); err == nil && !info.DegradedReason.IsZero() {
+	if info, err := boxapi.GetBox.Get(f.ctx, f.boxes[0].Client); err == nil && !info.DegradedReason.IsZero() {
 		return []status.Fault{{Code: status.FaultCode(info.DegradedReason.Code)}}
 	}
 	return f.statusReport(0).Faults

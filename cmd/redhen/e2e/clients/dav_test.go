@@ -17,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/feature/files/fileapi"
 	"redhen/cmd/redhen/boxproc"
 )
 
@@ -147,7 +148,7 @@ func (c *testCircle) wantFile(i int, file string, want fileHash) {
 func (c *testCircle) hashRemoteTree(i int, dir string) map[string]fileHash {
 	c.t.Helper()
 	all := map[string]fileHash{}
-	entries, err := c.boxes[i].ListDir(c.ctx, testUser, "/"+dir)
+	entries, err := fileapi.SpaceTree(c.boxes[i].Client, testUser).List(c.ctx, "/"+dir)
 	if err != nil {
 		c.t.Fatalf("list %s: %v", dir, err)
 	}

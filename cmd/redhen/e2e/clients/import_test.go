@@ -15,9 +15,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"redhen/appliance/feature/imports/importapi"
 	"redhen/appliance/feature/imports/importer"
 	"redhen/appliance/feature/imports/importer/importertest"
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/cmd/redhen/boxproc"
 )
@@ -46,7 +46,7 @@ func (c *testCircle) wantImportOutput(want string, wantCode int, input string, a
 }
 
 func (c *testCircle) countPhotos(ctx context.Context) (n int, err error) {
-	err = api.ImportClient{Client: c.boxes[0].Client, Space: testUser}.WalkExisting(ctx, func(importer.ExistingFile) { n++ })
+	err = importapi.ImportClient{Client: c.boxes[0].Client, Space: testUser}.WalkExisting(ctx, func(importer.ExistingFile) { n++ })
 	return n, err
 }
 

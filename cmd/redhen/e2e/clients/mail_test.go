@@ -29,7 +29,8 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/losthouse"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/provision/testtier"
@@ -165,13 +166,13 @@ func TestAlertMail_SentOnceForOutageAndOnceForRecovery(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.boxes[2] = fresh
-	ticket, err := api.InviteBox.Call(c.ctx, c.boxes[0].Client, api.InviteBoxRequest{AutoApprove: true})
+	ticket, err := boxapi.InviteBox.Call(c.ctx, c.boxes[0].Client, boxapi.InviteBoxRequest{AutoApprove: true})
 	if err == nil {
-		err = api.JoinCircle.Run(c.ctx, fresh.Client, api.JoinRequest{TicketText: ticket.Text, HouseName: "Dale Farm", BoxName: "dale", KeeperCredentials: api.KeeperCredentials{Login: "cleo", Password: testPassword}}, func(api.JoinProgress) {})
+		err = boxapi.JoinCircle.Run(c.ctx, fresh.Client, boxapi.JoinRequest{TicketText: ticket.Text, HouseName: "Dale Farm", BoxName: "dale", KeeperCredentials: boxapi.KeeperCredentials{Login: "cleo", Password: testPassword}}, func(boxapi.JoinProgress) {})
 	}
 	for _, keeper := range []string{"anna", "bela"} {
 		if err == nil {
-			_, err = api.DeclareLost.Call(c.ctx, c.boxes[0].Client, api.DeclareLostRequest{BoxNameOrID: "wren", ReplacementBox: "dale", KeeperLogin: keeper, Password: testPassword, TypedHouseName: "Elm Road"})
+			_, err = losthouse.DeclareLost.Call(c.ctx, c.boxes[0].Client, losthouse.DeclareLostRequest{BoxNameOrID: "wren", ReplacementBox: "dale", KeeperLogin: keeper, Password: testPassword, TypedHouseName: "Elm Road"})
 		}
 	}
 	if err != nil {

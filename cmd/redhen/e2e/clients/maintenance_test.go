@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/maintenance"
 	"redhen/appliance/health/status"
 	"redhen/cmd/redhen/boxproc"
 )
@@ -95,7 +95,7 @@ func TestDrill_EndsAfterInitiatorIsKilled(t *testing.T) {
 	t.Parallel()
 	c := newCircle(t, 3)
 	begun := time.Now()
-	_, err := api.RunDrill.Call(c.ctx, c.boxes[2].Client, api.DrillRequest{HouseName: houseNames()[0], KeeperLogin: "cleo", Password: testPassword}, func(s api.DrillProgress) {
+	_, err := maintenance.RunDrill.Call(c.ctx, c.boxes[2].Client, maintenance.DrillRequest{HouseName: houseNames()[0], KeeperLogin: "cleo", Password: testPassword}, func(s maintenance.DrillProgress) {
 		if s.Stage == "silent" {
 			c.boxes[2].Kill()
 		}

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/feature/files/fileapi"
 	"redhen/appliance/files/rewind"
-	"redhen/appliance/frontend/api"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 	"redhen/raftnode/fsm/catalog"
@@ -43,9 +43,9 @@ func BenchmarkRewind(b *testing.B) {
 			}()
 			ticks, written := c.sumProcessFigures("stat", cpuTicksPattern), c.sumProcessFigures("io", writtenBytesPattern)
 			b.ResetTimer()
-			preview, errPreview := api.PreviewRewind.Call(c.ctx, c.boxes[0].Client, api.RewindRequest{Space: testUser, Request: rewind.Request{To: before}})
+			preview, errPreview := fileapi.PreviewRewind.Call(c.ctx, c.boxes[0].Client, fileapi.RewindRequest{Space: testUser, Request: rewind.Request{To: before}})
 			previewTime := b.Elapsed()
-			last, err := api.Rewind.Call(c.ctx, c.boxes[0].Client, api.RewindRequest{Space: testUser, Request: preview.Request}, func(api.RewindProgress) {})
+			last, err := fileapi.Rewind.Call(c.ctx, c.boxes[0].Client, fileapi.RewindRequest{Space: testUser, Request: preview.Request}, func(fileapi.RewindProgress) {})
 			b.StopTimer()
 			stop()
 			b.ReportMetric(<-peak/1024, "peak-MiB")

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"redhen/appliance/feature/files/fileapi"
 	"redhen/appliance/files/rewind"
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/facts"
 	"redhen/appliance/health/monitor"
 )
@@ -110,13 +110,13 @@ func TestRewind_UndoesRansomwareOnFullDisks(t *testing.T) {
 	leaveFree(0)
 
 	request := func(box int) rewind.Request {
-		bursts, err := api.ListBursts.Call(c.ctx, c.boxes[box].Client, api.PathRequest{Space: testUser, Path: "/"})
+		bursts, err := fileapi.ListBursts.Call(c.ctx, c.boxes[box].Client, fileapi.PathRequest{Space: testUser, Path: "/"})
 		if err != nil || len(bursts) == 0 || bursts[len(bursts)-1].FileCount != count {
 			t.Fatalf("bursts: %+v, %v", bursts, err)
 		}
 		return rewind.Request{To: bursts[len(bursts)-1].Before()}
 	}
-	_, err := api.Rewind.Call(c.ctx, c.boxes[0].Client, api.RewindRequest{Space: testUser, Request: request(0)}, func(p api.RewindProgress) {
+	_, err := fileapi.Rewind.Call(c.ctx, c.boxes[0].Client, fileapi.RewindRequest{Space: testUser, Request: request(0)}, func(p fileapi.RewindProgress) {
 		if p.DoneCount > p.TotalCount/3 {
 			c.boxes[0].Kill()
 		}
@@ -133,7 +133,7 @@ func TestRewind_UndoesRansomwareOnFullDisks(t *testing.T) {
 	c.waitUntilSettled(1, 2)
 	laptop.syncUntilSuccess()
 	laptop.wantFiles("after the rewind", original)
-	if p, err := api.PreviewRewind.Call(c.ctx, c.boxes[2].Client, api.RewindRequest{Space: testUser, Request: request(2)}); err != nil || p.HasChanges {
+	if p, err := fileapi.PreviewRewind.Call(c.ctx, c.boxes[2].Client, fileapi.RewindRequest{Space: testUser, Request: request(2)}); err != nil || p.HasChanges {
 		t.Errorf("after the laptop's sync: %+v, %v", p, err)
 	}
 }

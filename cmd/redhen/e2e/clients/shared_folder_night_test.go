@@ -15,7 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/provision/testtier"
 )
 
@@ -65,7 +65,7 @@ func TestSharedFolder_TwoEditorsAndTheOwnersHouseBurns(t *testing.T) {
 }
 
 func (c *testCircle) shareFolderFromLaptop(t *testing.T, session *keeperSession, program string) *sharedFolderRun {
-	device, err := api.AddAppPassword.Call(c.ctx, c.boxes[0].Client, api.AddAppPasswordRequest{Login: "anna", Label: program})
+	device, err := boxapi.AddAppPassword.Call(c.ctx, c.boxes[0].Client, boxapi.AddAppPasswordRequest{Login: "anna", Label: program})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/websites/draft"
+	"redhen/appliance/feature/websites/siteapi"
 	"redhen/provision/testtier"
 )
 
@@ -134,7 +135,7 @@ func (c *testCircle) checkPublishDuringReads(t *testing.T) {
 			all[fmt.Sprintf("%d/%d.txt", i%5, i)] = strconv.Itoa(n)
 		}
 		began := time.Now()
-		if _, err := c.boxes[n%len(c.boxes)].PublishFolder(c.ctx, "many", testUser, "", mapFSFromTexts(all)); err != nil {
+		if _, err := siteapi.PublishFolder(c.ctx, c.boxes[n%len(c.boxes)].Client, "many", testUser, "", mapFSFromTexts(all)); err != nil {
 			t.Fatal(err)
 		}
 		t.Logf("%d files published in %.1f s", files, time.Since(began).Seconds())

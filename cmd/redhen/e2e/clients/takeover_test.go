@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/losthouse"
 	"redhen/appliance/health/status"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/provision/testtier"
@@ -71,7 +71,7 @@ func TestTakeover_LaptopKeepsTheLastCopies(t *testing.T) {
 	c.boxes[1].Kill()
 	c.restartBox(0)
 	c.eventually("the takeover", func(ctx context.Context) error {
-		return api.TakeOver.Run(ctx, c.boxes[0].Client, api.TakeoverRequest{LostHouses: houseNames()[1:], KeeperLogin: "anna", Password: testPassword})
+		return losthouse.TakeOver.Run(ctx, c.boxes[0].Client, losthouse.TakeoverRequest{LostHouses: houseNames()[1:], KeeperLogin: "anna", Password: testPassword})
 	})
 	l.setTarget(c.boxes[0])
 	l.syncUntilSuccess()

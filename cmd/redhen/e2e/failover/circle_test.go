@@ -20,7 +20,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/cmd/redhen/e2e/homenet"
 	"redhen/provision/testtier"
@@ -57,14 +57,14 @@ func newCircle(t *testing.T, count int) (houses []*house) {
 	for i, keeper := range []string{"ada", "bert", "carl"}[:count] {
 		h := newHouse(t, network.AddHome(), keeper)
 		houses = append(houses, h)
-		login := api.KeeperCredentials{Login: keeper, Password: password}
+		login := boxapi.KeeperCredentials{Login: keeper, Password: password}
 		if i == 0 {
-			must(t, api.CreateCircle.Run(t.Context(), h.box.Client, api.CreateCircleRequest{CircleName: "Hens", HouseName: keeper + "-house", BoxName: keeper + "-box", KeeperCredentials: login}))
+			must(t, boxapi.CreateCircle.Run(t.Context(), h.box.Client, boxapi.CreateCircleRequest{CircleName: "Hens", HouseName: keeper + "-house", BoxName: keeper + "-box", KeeperCredentials: login}))
 			continue
 		}
-		ticket, err := api.InviteBox.Call(t.Context(), houses[0].box.Client, api.InviteBoxRequest{AutoApprove: true})
+		ticket, err := boxapi.InviteBox.Call(t.Context(), houses[0].box.Client, boxapi.InviteBoxRequest{AutoApprove: true})
 		must(t, err)
-		must(t, api.JoinCircle.Run(t.Context(), h.box.Client, api.JoinRequest{TicketText: ticket.Text, HouseName: keeper + "-house", BoxName: keeper + "-box", KeeperCredentials: login}, func(api.JoinProgress) {}))
+		must(t, boxapi.JoinCircle.Run(t.Context(), h.box.Client, boxapi.JoinRequest{TicketText: ticket.Text, HouseName: keeper + "-house", BoxName: keeper + "-box", KeeperCredentials: login}, func(boxapi.JoinProgress) {}))
 	}
 	houses[0].waitUntilReplicated(count)
 	houses[0].serviceCommand("create", "app", "--audience", "public")
@@ -94,8 +94,8 @@ func (h *house) path(name string) string { return filepath.Join(h.dir, name) }
 
 func (h *house) waitUntilReplicated(houses int) {
 	eventually(h.t, func() error {
-		r, err := api.GetStatus.Get(h.t.Context(), h.box.Client)
-		info, _ := api.GetBox.Get(h.t.Context(), h.box.Client)
+		r, err := boxapi.GetStatus.Get(h.t.Context(), h.box.Client)
+		info, _ := boxapi.GetBox.Get(h.t.Context(), h.box.Client)
 		done := r.IsFullyReplicated() && info.CircleFormatLevel >= 3
 		for _, s := range r.Spaces {
 			done = done && len(s.HousesWithCompleteCopy) == houses

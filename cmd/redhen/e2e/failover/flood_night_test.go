@@ -25,8 +25,9 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/feature/buckets/bucketapi"
 	"redhen/appliance/feature/buckets/s3/s3test"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/stall"
 )
@@ -44,7 +45,7 @@ type floodTarget struct {
 	*house
 	film      string
 	calendars []string
-	bensKey   api.AccessKey
+	bensKey   bucketapi.AccessKey
 }
 
 func TestFlood_OthersAreServedNormally(t *testing.T) {
@@ -131,7 +132,7 @@ func (f *floodTarget) expectStatus(c net.Conn, want int) *http.Response {
 	return resp
 }
 
-func (f *floodTarget) put(path string, size int, key api.AccessKey) {
+func (f *floodTarget) put(path string, size int, key bucketapi.AccessKey) {
 	content := make([]byte, size)
 	rand.Read(content)
 	req, err := http.NewRequest("PUT", f.box.URL()+path, bytes.NewReader(content))
@@ -146,7 +147,7 @@ func (f *floodTarget) put(path string, size int, key api.AccessKey) {
 
 func newFloodTarget(t *testing.T) *floodTarget {
 	f := &floodTarget{house: newCircle(t, 2)[0]}
-	must(t, api.AddAccount.Run(t.Context(), f.box.Client, api.AddAccountRequest{Login: "ben", Password: password}))
+	must(t, boxapi.AddAccount.Run(t.Context(), f.box.Client, boxapi.AddAccountRequest{Login: "ben", Password: password}))
 	key := f.createBucket("ada", "media")
 	f.put("/media/film", 24<<20, key)
 	f.film, f.bensKey = presign(f.box.HTTPAddr, "/media/film", key), f.createBucket("ben", "laptop")
@@ -160,9 +161,9 @@ func newFloodTarget(t *testing.T) *floodTarget {
 	return f
 }
 
-func (f *floodTarget) createBucket(login, name string) api.AccessKey {
-	must(f.t, api.CreateBucket.Run(f.t.Context(), f.box.Client, api.CreateBucketRequest{As: login, Name: name}))
-	key, err := api.CreateAccessKey.Call(f.t.Context(), f.box.Client, api.AccessKeyRequest{As: login})
+func (f *floodTarget) createBucket(login, name string) bucketapi.AccessKey {
+	must(f.t, bucketapi.CreateBucket.Run(f.t.Context(), f.box.Client, bucketapi.CreateBucketRequest{As: login, Name: name}))
+	key, err := bucketapi.CreateAccessKey.Call(f.t.Context(), f.box.Client, bucketapi.AccessKeyRequest{As: login})
 	must(f.t, err)
 	return key
 }
@@ -201,7 +202,7 @@ func (f *floodTarget) startNotes(service, port string) {
 }
 
 // presign returns path with a Signature Version 4 for GET in its query.
-func presign(host, path string, key api.AccessKey) string {
+func presign(host, path string, key bucketapi.AccessKey) string {
 	now := time.Now().UTC().Format("20060102T150405Z")
 	scope := now[:8] + "/us-east-1/s3/aws4_request"
 	query := url.Values{

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/cmd/redhen/e2e/webdriver"
 )
@@ -91,8 +91,8 @@ func TestInvite_ExplainsMissingNetworkAddress(t *testing.T) {
 	host := mill.AddHost("mill")
 	mill.network.mustRun("ip -n mill link set eth0 down", "ip -n mill addr flush dev eth0")
 	box := mill.startBoxOnHost(host)
-	keeper := api.KeeperCredentials{Login: "anna", Password: annaPassword}
-	if err := api.CreateCircle.Run(t.Context(), box.Client, api.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "mill", KeeperCredentials: keeper}); err != nil {
+	keeper := boxapi.KeeperCredentials{Login: "anna", Password: annaPassword}
+	if err := boxapi.CreateCircle.Run(t.Context(), box.Client, boxapi.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "mill", KeeperCredentials: keeper}); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), pageTimeout) // a successful command would wait for a box to join
@@ -114,7 +114,7 @@ func TestInvite_ExplainsMissingNetworkAddress(t *testing.T) {
 
 	mill.network.mustRun("ip -n mill link set eth0 up", "ip -n mill addr add "+host.Address.String()+"/24 dev eth0")
 	anna.waitUntil("get an invitation", func() bool {
-		_, err := api.InviteBox.Call(t.Context(), box.Client, api.InviteBoxRequest{})
+		_, err := boxapi.InviteBox.Call(t.Context(), box.Client, boxapi.InviteBoxRequest{})
 		return err == nil
 	})
 }

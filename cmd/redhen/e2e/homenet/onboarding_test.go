@@ -7,7 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/gifts"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/cmd/redhen/e2e/webdriver"
 )
@@ -52,7 +53,7 @@ func runOnboardingScenario(t *testing.T, k webdriver.BrowserKind, cfg webdriver.
 	// The same account works at another house.
 	guest := oak.addUser(k, "guest", cfg)
 	guest.logIn("anna.brown", annaPassword, "oak-street.local")
-	invitation, err := api.InviteUser.Call(t.Context(), first.Client, api.InviteUserRequest{FullName: "Dora Egg"})
+	invitation, err := boxapi.InviteUser.Call(t.Context(), first.Client, boxapi.InviteUserRequest{FullName: "Dora Egg"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,7 +64,7 @@ func runOnboardingScenario(t *testing.T, k webdriver.BrowserKind, cfg webdriver.
 func (b *testBox) createInviteLink() string {
 	t := b.home.network.t
 	t.Helper()
-	ticket, err := api.InviteBox.Call(t.Context(), b.Client, api.InviteBoxRequest{AutoApprove: true})
+	ticket, err := boxapi.InviteBox.Call(t.Context(), b.Client, boxapi.InviteBoxRequest{AutoApprove: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +77,7 @@ func (b *testBox) createInviteLink() string {
 func (h *Home) startGiftBox(from *testBox) string {
 	t := h.network.t
 	t.Helper()
-	g, err := api.CreateGift.Call(t.Context(), from.Client, api.GiftRequest{HouseName: "Hill Farm", BoxName: "Hill Farm", RecipientLogin: "clara", AutoApprove: true})
+	g, err := gifts.CreateGift.Call(t.Context(), from.Client, gifts.GiftRequest{HouseName: "Hill Farm", BoxName: "Hill Farm", RecipientLogin: "clara", AutoApprove: true})
 	if err != nil {
 		t.Fatal(err)
 	}

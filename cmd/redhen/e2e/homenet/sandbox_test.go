@@ -8,7 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/websites/siteapi"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/media/phototest"
 	"redhen/cmd/redhen/e2e/sandboxprobe"
 	"redhen/cmd/redhen/e2e/webdriver"
@@ -70,10 +71,10 @@ func (b *testBox) publishProbeSites() {
 			t.Fatal(err)
 		}
 	}
-	must(nil, api.CreateCircle.Run(t.Context(), b.Client, api.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "Mill Lane", KeeperCredentials: api.KeeperCredentials{Login: "anna", FullName: "Anna Brown", Password: annaPassword}}))
-	must(api.AddAccount.Call(t.Context(), b.Client, api.AddAccountRequest{Login: "eve", FullName: "Eve Fox", Password: benPassword}))
+	must(nil, boxapi.CreateCircle.Run(t.Context(), b.Client, boxapi.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "Mill Lane", KeeperCredentials: boxapi.KeeperCredentials{Login: "anna", FullName: "Anna Brown", Password: annaPassword}}))
+	must(boxapi.AddAccount.Call(t.Context(), b.Client, boxapi.AddAccountRequest{Login: "eve", FullName: "Eve Fox", Password: benPassword}))
 	for _, name := range []string{"nosy", "choir"} {
-		must(b.PublishFolder(t.Context(), name, "eve", "", sandboxprobe.Files()))
+		must(siteapi.PublishFolder(t.Context(), b.Client, name, "eve", "", sandboxprobe.Files()))
 	}
 	put, err := http.NewRequestWithContext(t.Context(), "PUT", "http://127.0.0.1/dav/anna/hen.jpg", bytes.NewReader(phototest.Photo{Width: 16, Height: 12}.JPEG()))
 	must(nil, err)

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/media/phototest"
 	"redhen/cmd/redhen/e2e/webdriver"
 )
@@ -61,7 +61,7 @@ func TestShareLink_OpensByLocalHostName(t *testing.T) {
 	}
 	bob.waitUntil("the photo is at the other house", isPhotoShown)
 	bob.waitUntil("both houses have everything", func() bool {
-		r, err := api.GetStatus.Get(t.Context(), first.Client)
+		r, err := boxapi.GetStatus.Get(t.Context(), first.Client)
 		return err == nil && r.IsFullyReplicated()
 	})
 	first.Kill()

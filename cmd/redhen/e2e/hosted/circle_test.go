@@ -14,7 +14,8 @@ import (
 	"testing"
 
 	"redhen/appliance/feature/services/service"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/services/serviceapi"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/status"
 	"redhen/board/container"
@@ -127,11 +128,11 @@ func formCircle(houses []*house) {
 		if h == first {
 			h.phone.PostForm("/claim", append(form, "circle", "Hens")...).WantStatus(200)
 		} else {
-			var ticket api.Ticket
-			must(h.t, first.call(api.InviteBox.Route, api.InviteBoxRequest{AutoApprove: true}, &ticket))
+			var ticket boxapi.Ticket
+			must(h.t, first.call(boxapi.InviteBox.Route, boxapi.InviteBoxRequest{AutoApprove: true}, &ticket))
 			h.phone.PostForm("/join", append(form, "ticket", ticket.Text)...).WantStatus(200)
 		}
-		h.await(h.name+" is in the circle", func() error { return h.call(api.GetStatus.Route, nil, nil) })
+		h.await(h.name+" is in the circle", func() error { return h.call(boxapi.GetStatus.Route, nil, nil) })
 		h.logIn()
 	}
 	first.awaitReplication(len(houses))
@@ -140,8 +141,8 @@ func formCircle(houses []*house) {
 	first.phone.PostForm("/circle/name/search", "password", password).WantText("@name.search.off.done")
 	for _, h := range houses {
 		h.await(h.name+" can host", func() error {
-			var box api.BoxInfo
-			if err := h.call(api.GetBox.Route, nil, &box); err != nil || box.CircleFormatLevel < circlestate.ProgramMinFormatLevel {
+			var box boxapi.BoxInfo
+			if err := h.call(boxapi.GetBox.Route, nil, &box); err != nil || box.CircleFormatLevel < circlestate.ProgramMinFormatLevel {
 				return fmt.Errorf("format level %d, %v", box.CircleFormatLevel, err)
 			}
 			return h.phone.shows("/programs", "@program.other")()
@@ -159,7 +160,7 @@ func (h *house) logIn() {
 func (h *house) awaitReplication(count int) {
 	h.await("every space is replicated", func() error {
 		var r status.Report
-		err := h.call(api.GetStatus.Route, nil, &r)
+		err := h.call(boxapi.GetStatus.Route, nil, &r)
 		if err == nil && (len(r.Houses) != count || slices.ContainsFunc(r.Spaces, func(s status.Space) bool {
 			return len(s.HousesWithCompleteCopy) != count || s.VotingHouseCount != s.PlannedVotingHouseCount
 		})) {
@@ -218,7 +219,7 @@ func (a *app) allowEverywhere() {
 // hasState returns an error unless the box of a house reports one of the states for the program.
 func (a *app) hasState(h *house, states ...string) error {
 	var list []service.HostingOverview
-	err := h.call(api.ListHosting.Route, nil, &list)
+	err := h.call(serviceapi.ListHosting.Route, nil, &list)
 	if err == nil && (len(list) != 1 || !slices.Contains(states, list[0].State)) {
 		return fmt.Errorf("%+v", list)
 	}

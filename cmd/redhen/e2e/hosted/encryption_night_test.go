@@ -8,17 +8,17 @@ import (
 	"slices"
 	"testing"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/encryption"
 	"redhen/board/disk/fscrypt/fscrypttest"
 )
 
 // encrypt turns on disk encryption, and waits until all boxes are locked.
 func (h *house) encrypt() {
-	must(h.t, h.call(api.EnableLock.Route, api.LockRequest{KeeperLogin: h.keeper, Password: password}, nil))
+	must(h.t, h.call(encryption.EnableLock.Route, encryption.LockRequest{KeeperLogin: h.keeper, Password: password}, nil))
 	h.await("all boxes are encrypted", func() error {
-		var s api.LockStatus
-		err := h.call(api.GetLockStatus.Route, nil, &s)
-		if slices.ContainsFunc(s.Boxes, func(b api.BoxLockStatus) bool { return b.State != "locked" }) {
+		var s encryption.LockStatus
+		err := h.call(encryption.GetLockStatus.Route, nil, &s)
+		if slices.ContainsFunc(s.Boxes, func(b encryption.BoxLockStatus) bool { return b.State != "locked" }) {
 			return fmt.Errorf("%+v", s.Boxes)
 		}
 		return err

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/status"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/images/build"
@@ -154,7 +155,7 @@ func TestContainer_KeepsBoxThatIsInVolume(t *testing.T) {
 	runOnce := func(stateDir func() string, mounts ...string) ident.BoxID {
 		t.Helper()
 		p.startBox(mounts...)
-		box, err := api.GetBox.Get(t.Context(), api.NewClient(stateDir()))
+		box, err := boxapi.GetBox.Get(t.Context(), api.NewClient(stateDir()))
 		testkit.Must(t, err)
 		p.run("rm", "--force", "--time", "60", "redhen")
 		return box.ID

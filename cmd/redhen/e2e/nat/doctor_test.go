@@ -22,7 +22,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/maintenance"
 	"redhen/cmd/redhen/boxproc"
 )
 
@@ -95,7 +95,7 @@ func TestDoctor_StoresAndRereadsRecordInEachDirectory(t *testing.T) {
 	check := func(want bool) {
 		t.Helper()
 		out, err := boxproc.RunCommand(t.Context(), h.BinaryPath, h.StateDir, "", "doctor", "--check-directories")
-		var checks []api.DirectoryCheck
+		var checks []maintenance.DirectoryCheck
 		json.NewDecoder(strings.NewReader(string(out))).Decode(&checks) // a failure leaves no checks
 		if t.Logf("%+v", checks); len(checks) != 2 || (err == nil) != want {
 			t.Fatalf("doctor: %v\n%s", err, out)

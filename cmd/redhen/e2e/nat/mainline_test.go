@@ -14,7 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/gifts"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/status"
 	"redhen/cmd/redhen/boxproc"
 )
@@ -73,8 +74,8 @@ type pair struct {
 func (p pair) createCircle(t *testing.T) {
 	t.Helper()
 	p.inviter.boot(t, mainlineSettings(p.dht))
-	must(t, api.CreateCircle.Run(t.Context(), p.inviter.Client, api.CreateCircleRequest{
-		CircleName: "Hens", HouseName: "Inviter", BoxName: "inviter", KeeperCredentials: api.KeeperCredentials{Login: "mia", Password: password},
+	must(t, boxapi.CreateCircle.Run(t.Context(), p.inviter.Client, boxapi.CreateCircleRequest{
+		CircleName: "Hens", HouseName: "Inviter", BoxName: "inviter", KeeperCredentials: boxapi.KeeperCredentials{Login: "mia", Password: password},
 	}))
 }
 
@@ -82,7 +83,7 @@ func (p pair) createCircle(t *testing.T) {
 func (p pair) awaitLink(t *testing.T, begun time.Time) time.Duration {
 	t.Helper()
 	for ; ; time.Sleep(time.Second) {
-		r, err := api.GetStatus.Get(t.Context(), p.inviter.Client)
+		r, err := boxapi.GetStatus.Get(t.Context(), p.inviter.Client)
 		if isReachedVia("Joiner", status.ConnDirect)(r) {
 			return time.Since(begun)
 		}
@@ -100,11 +101,11 @@ func (p pair) joinByTicket(t *testing.T) time.Duration {
 	begun := time.Now()
 	ctx, cancel := context.WithTimeout(t.Context(), linkTimeout)
 	defer cancel()
-	ticket, err := api.InviteBox.Call(ctx, p.inviter.Client, api.InviteBoxRequest{AutoApprove: true})
+	ticket, err := boxapi.InviteBox.Call(ctx, p.inviter.Client, boxapi.InviteBoxRequest{AutoApprove: true})
 	must(t, err)
-	must(t, api.JoinCircle.Run(ctx, p.joiner.Client, api.JoinRequest{
-		TicketText: ticket.Text, HouseName: "Joiner", BoxName: "joiner", KeeperCredentials: api.KeeperCredentials{Login: "ben", Password: password},
-	}, func(api.JoinProgress) {}))
+	must(t, boxapi.JoinCircle.Run(ctx, p.joiner.Client, boxapi.JoinRequest{
+		TicketText: ticket.Text, HouseName: "Joiner", BoxName: "joiner", KeeperCredentials: boxapi.KeeperCredentials{Login: "ben", Password: password},
+	}, func(boxapi.JoinProgress) {}))
 	return p.awaitLink(t, begun)
 }
 
@@ -116,13 +117,13 @@ func (p pair) joinAsGift(t *testing.T, dead []netip.AddrPort) time.Duration {
 	p.createCircle(t)
 	// The page and the command make this check first. It collects the nodes that the gift inherits.
 	for begun, isFound := time.Now(), false; !isFound; time.Sleep(time.Second) {
-		check, err := api.CheckGift.Call(t.Context(), p.inviter.Client, api.CheckGiftRequest{KeeperShare: "50"})
+		check, err := gifts.CheckGift.Call(t.Context(), p.inviter.Client, gifts.CheckGiftRequest{KeeperShare: "50"})
 		must(t, err)
 		if isFound = check.CanBeFound; !isFound && time.Since(begun) > waitTimeout {
 			t.Fatal("no directory answers the giver")
 		}
 	}
-	gift, err := api.CreateGift.Call(t.Context(), p.inviter.Client, api.GiftRequest{HouseName: "Joiner", BoxName: "joiner", RecipientLogin: "ben", AutoApprove: true})
+	gift, err := gifts.CreateGift.Call(t.Context(), p.inviter.Client, gifts.GiftRequest{HouseName: "Joiner", BoxName: "joiner", RecipientLogin: "ben", AutoApprove: true})
 	must(t, err)
 	time.Sleep(20 * time.Second) // the giver publishes the address that is about to become stale
 	p.inviter.Stop()

@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/status"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/provision/testtier/testkit"
@@ -127,23 +127,23 @@ func createCircle(t *testing.T, boxes ...*boxproc.Box) (appPassword string) {
 	t.Helper()
 	ctx, end := context.WithTimeout(t.Context(), waitTimeout)
 	defer end()
-	keeper := func(i int) api.KeeperCredentials {
-		return api.KeeperCredentials{Login: fmt.Sprint("keeper", i), Password: password}
+	keeper := func(i int) boxapi.KeeperCredentials {
+		return boxapi.KeeperCredentials{Login: fmt.Sprint("keeper", i), Password: password}
 	}
-	err := api.CreateCircle.Run(ctx, boxes[0].Client, api.CreateCircleRequest{CircleName: "Hens", HouseName: "House 0", BoxName: "box0", KeeperCredentials: keeper(0)})
+	err := boxapi.CreateCircle.Run(ctx, boxes[0].Client, boxapi.CreateCircleRequest{CircleName: "Hens", HouseName: "House 0", BoxName: "box0", KeeperCredentials: keeper(0)})
 	for i := 1; err == nil && i < len(boxes); i++ {
-		var ticket api.Ticket
-		if ticket, err = api.InviteBox.Call(ctx, boxes[0].Client, api.InviteBoxRequest{AutoApprove: true}); err == nil {
-			join := api.JoinRequest{TicketText: ticket.Text, HouseName: fmt.Sprint("House ", i), BoxName: fmt.Sprint("box", i), KeeperCredentials: keeper(i)}
-			err = api.JoinCircle.Run(ctx, boxes[i].Client, join, func(api.JoinProgress) {})
+		var ticket boxapi.Ticket
+		if ticket, err = boxapi.InviteBox.Call(ctx, boxes[0].Client, boxapi.InviteBoxRequest{AutoApprove: true}); err == nil {
+			join := boxapi.JoinRequest{TicketText: ticket.Text, HouseName: fmt.Sprint("House ", i), BoxName: fmt.Sprint("box", i), KeeperCredentials: keeper(i)}
+			err = boxapi.JoinCircle.Run(ctx, boxes[i].Client, join, func(boxapi.JoinProgress) {})
 		}
 	}
 	if err == nil {
-		_, err = api.AddAccount.Call(ctx, boxes[0].Client, api.AddAccountRequest{Login: "mia", FullName: "Mia", Password: password})
+		_, err = boxapi.AddAccount.Call(ctx, boxes[0].Client, boxapi.AddAccountRequest{Login: "mia", FullName: "Mia", Password: password})
 	}
-	var d api.AppPassword
+	var d boxapi.AppPassword
 	if err == nil {
-		d, err = api.AddAppPassword.Call(ctx, boxes[0].Client, api.AddAppPasswordRequest{Login: "mia", Label: "rclone"})
+		d, err = boxapi.AddAppPassword.Call(ctx, boxes[0].Client, boxapi.AddAppPasswordRequest{Login: "mia", Label: "rclone"})
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -155,7 +155,7 @@ func createCircle(t *testing.T, boxes ...*boxproc.Box) (appPassword string) {
 func waitForStatus(t *testing.T, b *boxproc.Box, what string, cond func(status.Report) bool) time.Duration {
 	t.Helper()
 	return testkit.Eventually(t, waitTimeout, pollInterval, func() error {
-		r, err := api.GetStatus.Get(t.Context(), b.Client)
+		r, err := boxapi.GetStatus.Get(t.Context(), b.Client)
 		if err != nil || !cond(r) {
 			return fmt.Errorf("%s: %v\n%s", what, err, boxproc.FormatStatus(r))
 		}

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/provision/testtier"
 )
@@ -112,7 +112,7 @@ func (h *mappingHome) awaitPort(b *boxproc.Box, boxIP string, timeout time.Durat
 	rule := regexp.MustCompile(`dport (\d+) dnat .*to ` + regexp.QuoteMeta(boxIP) + `:4717`)
 	for begun := time.Now(); ; time.Sleep(250 * time.Millisecond) {
 		rules, _ := exec.Command("ip", "netns", "exec", h.RouterNamespace, "nft", "list", "chain", "inet", "filter", "prerouting_miniupnpd").CombinedOutput()
-		info, err := api.GetBox.Get(h.t.Context(), b.Client)
+		info, err := boxapi.GetBox.Get(h.t.Context(), b.Client)
 		if m := rule.FindAllStringSubmatch(string(rules), -1); err == nil && len(m) == 2 && m[0][1] == m[1][1] &&
 			slices.Contains(info.PeerAddresses, netip.MustParseAddrPort("8.1.1.2:"+m[0][1])) {
 			h.t.Logf("port %s after %v", m[0][1], time.Since(begun).Round(100*time.Millisecond))

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/public/domain"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/provision/testtier"
@@ -82,17 +83,17 @@ func TestUPnP_MapsWebPortsOnlyWithPublicName(t *testing.T) {
 	}
 	defer b.Stop()
 	awaitPorts("unclaimed", "4717")
-	if err := api.CreateCircle.Run(t.Context(), b.Client, api.CreateCircleRequest{CircleName: "Hens", HouseName: "House", BoxName: "box", KeeperCredentials: api.KeeperCredentials{Login: "mia", Password: password}}); err != nil {
+	if err := boxapi.CreateCircle.Run(t.Context(), b.Client, boxapi.CreateCircleRequest{CircleName: "Hens", HouseName: "House", BoxName: "box", KeeperCredentials: boxapi.KeeperCredentials{Login: "mia", Password: password}}); err != nil {
 		t.Fatal(err)
 	}
 	time.Sleep(15 * time.Second) // longer than the box takes to change its mappings
 	awaitPorts("without a name", "4717")
 	name := domain.Settings{Domain: "hens.example.org", DNSProvider: domain.ProviderManual, ACMEDirectoryURL: "https://127.0.0.1:1/dir", Resolvers: []string{"127.0.0.1:1"}}
-	if err := api.SetDomain.Run(t.Context(), b.Client, name); err != nil {
+	if err := boxapi.SetDomain.Run(t.Context(), b.Client, name); err != nil {
 		t.Fatal(err)
 	}
 	awaitPorts("with a name but no certificate", "443", "4717")
-	if err := api.RemoveDomain.Run(t.Context(), b.Client, api.None{}); err != nil {
+	if err := boxapi.RemoveDomain.Run(t.Context(), b.Client, api.None{}); err != nil {
 		t.Fatal(err)
 	}
 	awaitPorts("after the name was removed", "4717")

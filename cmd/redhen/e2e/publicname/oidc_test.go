@@ -17,8 +17,9 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"redhen/appliance/feature/losthouse"
 	"redhen/appliance/feature/services/oidc"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/services/serviceapi"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/cmd/redhen/e2e/chromium"
 	"redhen/cmd/redhen/e2e/webdriver"
@@ -59,7 +60,7 @@ func TestOIDC_RealProgramsLogIn(t *testing.T) {
 	v.boxes["oak"].Kill()
 	for _, keeper := range []string{"gina", "mill"} {
 		v.waitFor(keeper+" reports the theft", func() (bool, any) { // a new leader may have to be elected first
-			_, err := api.DeclareLost.Call(t.Context(), v.boxes["gate"].Client, api.DeclareLostRequest{BoxNameOrID: "oakbox", IsStolen: true, KeeperLogin: keeper, Password: password, TypedHouseName: "Oak"})
+			_, err := losthouse.DeclareLost.Call(t.Context(), v.boxes["gate"].Client, losthouse.DeclareLostRequest{BoxNameOrID: "oakbox", IsStolen: true, KeeperLogin: keeper, Password: password, TypedHouseName: "Oak"})
 			return err == nil, err
 		})
 	}
@@ -140,15 +141,15 @@ func (b *passkeyBrowser) submitForm(action string, fields map[string]string) {
 type programEnv struct {
 	*testEnv
 	relyingParty
-	client             api.ServiceClient
+	client             serviceapi.ServiceClient
 	workDir, rootsFile string
 }
 
 func (te *testEnv) registerProgram(rp relyingParty) *programEnv {
 	p, gate := &programEnv{testEnv: te, relyingParty: rp}, te.boxes["gate"]
-	_, err := api.CreateService.Call(te.t.Context(), gate.Client, api.CreateServiceRequest{Service: rp.name, As: "gina", ServiceSettings: api.ServiceSettings{Audience: "circle", RedirectURIs: []string{p.redirectURI()}}})
+	_, err := serviceapi.CreateService.Call(te.t.Context(), gate.Client, serviceapi.CreateServiceRequest{Service: rp.name, As: "gina", ServiceSettings: serviceapi.ServiceSettings{Audience: "circle", RedirectURIs: []string{p.redirectURI()}}})
 	p.must(err)
-	p.client, err = api.ResetClientSecret.Call(te.t.Context(), gate.Client, api.ServiceRequest{Service: rp.name, As: "gina"})
+	p.client, err = serviceapi.ResetClientSecret.Call(te.t.Context(), gate.Client, serviceapi.ServiceRequest{Service: rp.name, As: "gina"})
 	p.must(err)
 	p.workDir, err = os.MkdirTemp("/tmp", "redhen-oidc-") // Apache's unprivileged workers cannot enter t.TempDir
 	p.must(err)

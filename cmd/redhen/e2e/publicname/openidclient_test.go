@@ -13,7 +13,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/services/serviceapi"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/provision/testtier/testkit"
 )
 
@@ -23,11 +24,11 @@ func TestOIDC_OpenIDClientSurvivesFire(t *testing.T) {
 	v := newServiceTestEnv(t)
 	app := serveOpenIDClientApp(t)
 	v.waitFor("format level 4", func() (bool, any) {
-		box, err := api.GetBox.Get(t.Context(), v.boxes["gate"].Client)
+		box, err := boxapi.GetBox.Get(t.Context(), v.boxes["gate"].Client)
 		return box.CircleFormatLevel >= 4, err
 	})
-	settings := api.ServiceSettings{Audience: "circle", ClientType: "public", RedirectURIs: []string{"http://127.0.0.1/"}}
-	_, err := api.CreateService.Call(t.Context(), v.boxes["gate"].Client, api.CreateServiceRequest{Service: "app", As: "gina", ServiceSettings: settings})
+	settings := serviceapi.ServiceSettings{Audience: "circle", ClientType: "public", RedirectURIs: []string{"http://127.0.0.1/"}}
+	_, err := serviceapi.CreateService.Call(t.Context(), v.boxes["gate"].Client, serviceapi.CreateServiceRequest{Service: "app", As: "gina", ServiceSettings: settings})
 	testkit.Must(t, err)
 	v.waitForSigningKeyOtherThan("")
 	v.waitForDNS(CircleDomain, testHouses[0].ip, testHouses[1].ip)

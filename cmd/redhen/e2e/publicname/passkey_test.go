@@ -12,6 +12,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/cmd/redhen/e2e/chromium"
 	"redhen/cmd/redhen/e2e/webdriver"
 )
@@ -68,7 +69,7 @@ func (b *passkeyBrowser) pageText() string {
 // box.
 func (te *testEnv) checkPasskeyLoginFailover() (served houseConfig) {
 	te.t.Helper()
-	if err := api.SetServeVisitors.Run(te.t.Context(), te.boxes["gate"].Client, api.ToggleRequest{On: false}); err != nil {
+	if err := boxapi.SetServeVisitors.Run(te.t.Context(), te.boxes["gate"].Client, api.ToggleRequest{On: false}); err != nil {
 		te.t.Fatal(err)
 	}
 	b := te.newPasskeyBrowser()

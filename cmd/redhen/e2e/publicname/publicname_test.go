@@ -22,7 +22,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/public/domain"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/provision/testtier/testkit"
@@ -152,13 +152,13 @@ func (te *testEnv) createCircle() {
 	te.t.Helper()
 	ctx := te.t.Context()
 	gate := te.boxes["gate"]
-	err := api.CreateCircle.Run(ctx, gate.Client, api.CreateCircleRequest{CircleName: "Hens", HouseName: "Gate", BoxName: "gatebox", KeeperCredentials: api.KeeperCredentials{Login: "gina", Password: password}})
+	err := boxapi.CreateCircle.Run(ctx, gate.Client, boxapi.CreateCircleRequest{CircleName: "Hens", HouseName: "Gate", BoxName: "gatebox", KeeperCredentials: boxapi.KeeperCredentials{Login: "gina", Password: password}})
 	if err != nil {
 		te.t.Fatal(err)
 	}
 	te.joinCircle("mill", "mill", "gate")
 	te.joinCircle("oak", "oak", "gate")
-	if _, err = api.AddAccount.Call(ctx, gate.Client, api.AddAccountRequest{Login: "mia", FullName: "Mia", Password: password}); err != nil {
+	if _, err = boxapi.AddAccount.Call(ctx, gate.Client, boxapi.AddAccountRequest{Login: "mia", FullName: "Mia", Password: password}); err != nil {
 		te.t.Fatal(err)
 	}
 }
@@ -166,10 +166,10 @@ func (te *testEnv) createCircle() {
 // joinCircle has the box of the named house join the circle.
 func (te *testEnv) joinCircle(name, keeper, inviter string) {
 	te.t.Helper()
-	ticket, err := api.InviteBox.Call(te.t.Context(), te.boxes[inviter].Client, api.InviteBoxRequest{AutoApprove: true})
+	ticket, err := boxapi.InviteBox.Call(te.t.Context(), te.boxes[inviter].Client, boxapi.InviteBoxRequest{AutoApprove: true})
 	if err == nil {
-		join := api.JoinRequest{TicketText: ticket.Text, HouseName: strings.ToUpper(name[:1]) + name[1:], BoxName: name + "box", KeeperCredentials: api.KeeperCredentials{Login: keeper, Password: password}}
-		err = api.JoinCircle.Run(te.t.Context(), te.boxes[name].Client, join, func(api.JoinProgress) {})
+		join := boxapi.JoinRequest{TicketText: ticket.Text, HouseName: strings.ToUpper(name[:1]) + name[1:], BoxName: name + "box", KeeperCredentials: boxapi.KeeperCredentials{Login: keeper, Password: password}}
+		err = boxapi.JoinCircle.Run(te.t.Context(), te.boxes[name].Client, join, func(boxapi.JoinProgress) {})
 	}
 	if err != nil {
 		te.t.Fatal(err)
@@ -185,7 +185,7 @@ func (te *testEnv) setPublicNameAt(box string) {
 	if err != nil {
 		te.t.Fatal(err)
 	}
-	err = api.SetDomain.Run(te.t.Context(), te.boxes[box].Client, domain.Settings{
+	err = boxapi.SetDomain.Run(te.t.Context(), te.boxes[box].Client, domain.Settings{
 		Domain: CircleDomain, Zone: DNSZone, DNSProvider: domain.ProviderRFC2136, NameServer: DNSServerAddr, TSIGKeyName: TSIGKeyName, TSIGSecret: TSIGKey,
 		ACMEDirectoryURL: ACMEDirectoryURL, RootCAs: string(roots), Resolvers: []string{DNSServerAddr},
 	})
@@ -220,7 +220,7 @@ func (te *testEnv) waitForDNS(name string, want ...string) time.Duration {
 
 // certExpiry returns when the certificate of a box expires, or the zero time if that is not known.
 func (te *testEnv) certExpiry(box string) time.Time {
-	n, err := api.GetDomain.Get(te.t.Context(), te.boxes[box].Client)
+	n, err := boxapi.GetDomain.Get(te.t.Context(), te.boxes[box].Client)
 	if err != nil {
 		return time.Time{}
 	}

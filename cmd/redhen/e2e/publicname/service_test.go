@@ -10,7 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/feature/services/serviceapi"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 )
 
 // newServiceTestEnv returns a circle with a public name at format level 3.
@@ -23,7 +25,7 @@ func newServiceTestEnv(t *testing.T) *testEnv {
 	v.createCircle()
 	v.setPublicName()
 	v.waitFor("format level 3", func() (bool, any) {
-		box, err := api.GetBox.Get(t.Context(), v.boxes["gate"].Client)
+		box, err := boxapi.GetBox.Get(t.Context(), v.boxes["gate"].Client)
 		return box.CircleFormatLevel >= 3, err
 	})
 	return v
@@ -48,20 +50,20 @@ func TestService_IsServedAtItsPublicName(t *testing.T) {
 	waitForResponse("a request to log in", origin, func(resp *http.Response, _ string) bool {
 		return strings.HasPrefix(resp.Header.Get("Location"), webUIOrigin)
 	})
-	_, err := api.UpdateService.Call(t.Context(), v.boxes["gate"].Client, api.UpdateServiceRequest{Service: p.name, As: "gina", ServiceSettings: api.ServiceSettings{Audience: "public"}})
+	_, err := serviceapi.UpdateService.Call(t.Context(), v.boxes["gate"].Client, serviceapi.UpdateServiceRequest{Service: p.name, As: "gina", ServiceSettings: serviceapi.ServiceSettings{Audience: "public"}})
 	p.must(err)
 	isProgramPage := func(_ *http.Response, body string) bool { return body == origin+" "+webUIOrigin+"\n" }
 	waitForResponse("the program's page", origin, isProgramPage)
 
 	const domain = "notes.eggs.test"
 	p.must(AddDNSRecord(domain + ". 60 CNAME " + CircleDomain + "."))
-	_, err = api.UpdateService.Call(t.Context(), v.boxes["gate"].Client, api.UpdateServiceRequest{Service: p.name, As: "gina", AddDomain: domain})
+	_, err = serviceapi.UpdateService.Call(t.Context(), v.boxes["gate"].Client, serviceapi.UpdateServiceRequest{Service: p.name, As: "gina", AddDomain: domain})
 	p.must(err)
 	waitForResponse("the page at the custom domain", "https://"+domain, isProgramPage)
 
 	waitForRunner := func(isListening bool) {
 		v.waitFor(fmt.Sprint("a runner with listening = ", isListening), func() (bool, any) {
-			list, err := api.ListServices.Call(t.Context(), v.boxes["gate"].Client, api.UserRequest{})
+			list, err := serviceapi.ListServices.Call(t.Context(), v.boxes["gate"].Client, api.UserRequest{})
 			return err == nil && list[0].Runners[0].State == "running" && list[0].Runners[0].IsListening == isListening, fmt.Sprint(list, err)
 		})
 	}
@@ -76,7 +78,7 @@ func configureRunnerAtOak(p *programEnv) []string {
 	oak := p.boxes["oak"]
 	var tokenFile string
 	p.waitFor("a runner token", func() (bool, any) { // Oak may not have the new service yet
-		created, err := api.AddRunnerToken.Call(p.t.Context(), oak.Client, api.RunnerTokenRequest{Service: p.name, As: "gina"})
+		created, err := serviceapi.AddRunnerToken.Call(p.t.Context(), oak.Client, serviceapi.RunnerTokenRequest{Service: p.name, As: "gina"})
 		tokenFile = p.writeFile("token", "%s", created.Token)
 		return err == nil, err
 	})

@@ -18,7 +18,8 @@ import (
 	"testing/fstest"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/losthouse"
+	"redhen/appliance/feature/websites/siteapi"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/provision/testtier"
 )
@@ -68,9 +69,9 @@ func (te *testEnv) publishSite(name, owner, audience string, files fs.FS) {
 	te.t.Helper()
 	at := te.boxes["gate"]
 	te.waitFor(name+" is published", func() (bool, any) {
-		_, err := at.PublishFolder(te.t.Context(), name, owner, "", files)
+		_, err := siteapi.PublishFolder(te.t.Context(), at.Client, name, owner, "", files)
 		if err == nil {
-			_, err = api.SetSiteAudience.Call(te.t.Context(), at.Client, api.SetAudienceRequest{Site: name, As: owner, Audience: audience})
+			_, err = siteapi.SetSiteAudience.Call(te.t.Context(), at.Client, siteapi.SetAudienceRequest{Site: name, As: owner, Audience: audience})
 		}
 		return err == nil, err
 	})
@@ -211,7 +212,7 @@ func (te *testEnv) checkRevocationAfterTheft(oldCert *x509.Certificate) {
 	te.t.Helper()
 	for i, keeper := range []string{"mill", "oak"} { // two of the four houses must report the theft
 		time.Sleep(2 * time.Second) // let the second box learn of the first report
-		agreed, err := api.DeclareLost.Call(te.t.Context(), te.boxes[keeper].Client, api.DeclareLostRequest{BoxNameOrID: "gatebox", IsStolen: true, KeeperLogin: keeper, Password: password, TypedHouseName: "Gate"})
+		agreed, err := losthouse.DeclareLost.Call(te.t.Context(), te.boxes[keeper].Client, losthouse.DeclareLostRequest{BoxNameOrID: "gatebox", IsStolen: true, KeeperLogin: keeper, Password: password, TypedHouseName: "Gate"})
 		if err != nil || agreed.SignaturesNeeded != 1-i {
 			te.t.Fatalf("%s says that it was stolen: %+v, %v", keeper, agreed, err)
 		}

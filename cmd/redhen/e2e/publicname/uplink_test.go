@@ -23,7 +23,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 )
 
 // slowUplinkCommands holds the ip commands that put a house behind a router with a 10 Mbit/s
@@ -101,7 +101,7 @@ func (te *testEnv) createCircleWithSlowHouse() {
 		te.startBox(h, filepath.Join(te.dir, h.name))
 	}
 	mill := te.boxes["mill"]
-	if err := api.CreateCircle.Run(te.t.Context(), mill.Client, api.CreateCircleRequest{CircleName: "Hens", HouseName: "Mill", BoxName: "millbox", KeeperCredentials: api.KeeperCredentials{Login: "mia", Password: password}}); err != nil {
+	if err := boxapi.CreateCircle.Run(te.t.Context(), mill.Client, boxapi.CreateCircleRequest{CircleName: "Hens", HouseName: "Mill", BoxName: "millbox", KeeperCredentials: boxapi.KeeperCredentials{Login: "mia", Password: password}}); err != nil {
 		te.t.Fatal(err)
 	}
 	te.joinCircle("oak", "oak", "mill")

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/cmd/redhen/e2e/publicname"
 )
@@ -71,8 +71,8 @@ func (b *box) run(args ...string) string {
 
 func (b *box) houseName() string { return strings.ToUpper(b.Namespace[:1]) + b.Namespace[1:] }
 
-func (b *box) keeper() api.KeeperCredentials {
-	return api.KeeperCredentials{Login: b.Namespace + "-keeper", Password: password}
+func (b *box) keeper() boxapi.KeeperCredentials {
+	return boxapi.KeeperCredentials{Login: b.Namespace + "-keeper", Password: password}
 }
 
 // createCircle creates a circle at the first box and has the others join it over the pairing
@@ -81,7 +81,7 @@ func (n *internet) createCircle(first *box, others ...*box) {
 	n.Helper()
 	ctx, cancel := context.WithTimeout(n.Context(), waitTimeout)
 	defer cancel()
-	n.must(api.CreateCircle.Run(ctx, first.Client, api.CreateCircleRequest{CircleName: circleName, HouseName: first.houseName(), BoxName: first.Namespace, KeeperCredentials: first.keeper()}))
+	n.must(boxapi.CreateCircle.Run(ctx, first.Client, boxapi.CreateCircleRequest{CircleName: circleName, HouseName: first.houseName(), BoxName: first.Namespace, KeeperCredentials: first.keeper()}))
 	for _, b := range others {
 		first.home.openPairingRoute()
 		b.home.openPairingRoute()
@@ -93,13 +93,13 @@ func (b *box) join(inviter *box) {
 	b.n.Helper()
 	ctx, cancel := context.WithTimeout(b.n.Context(), waitTimeout)
 	defer cancel()
-	ticket, err := api.InviteBox.Call(ctx, inviter.Client, api.InviteBoxRequest{AutoApprove: true})
+	ticket, err := boxapi.InviteBox.Call(ctx, inviter.Client, boxapi.InviteBoxRequest{AutoApprove: true})
 	b.n.must(err)
-	request := api.JoinRequest{TicketText: ticket.Text, HouseName: b.houseName(), BoxName: b.Namespace, KeeperCredentials: b.keeper()}
+	request := boxapi.JoinRequest{TicketText: ticket.Text, HouseName: b.houseName(), BoxName: b.Namespace, KeeperCredentials: b.keeper()}
 	if b.home == inviter.home {
 		request.HouseName, request.JoinsExistingHouse = inviter.houseName(), true
 	}
-	b.n.must(api.JoinCircle.Run(ctx, b.Client, request, func(api.JoinProgress) {}))
+	b.n.must(boxapi.JoinCircle.Run(ctx, b.Client, request, func(boxapi.JoinProgress) {}))
 }
 
 // closePairingRoutes leaves the boxes only the connections that their routers and relays allow, and
@@ -118,7 +118,7 @@ func (n *internet) waitForReplication(boxes ...*box) {
 	n.Helper()
 	for _, b := range boxes {
 		n.waitFor("full replication at "+b.Namespace, func() error {
-			report, err := api.GetStatus.Get(n.Context(), b.Client)
+			report, err := boxapi.GetStatus.Get(n.Context(), b.Client)
 			if err == nil && !report.IsFullyReplicated() {
 				err = errors.New(boxproc.FormatStatus(report))
 			}
@@ -143,10 +143,10 @@ func (b *box) setOwnName(name string) {
 }
 
 // waitForName waits until the status of the public name at this box satisfies a condition.
-func (b *box) waitForName(what string, holds func(api.DomainStatus) bool) (s api.DomainStatus) {
+func (b *box) waitForName(what string, holds func(boxapi.DomainStatus) bool) (s boxapi.DomainStatus) {
 	b.n.Helper()
 	b.n.waitFor(what+" at "+b.Namespace, func() (err error) {
-		if s, err = api.GetDomain.Get(b.n.Context(), b.Client); err == nil && !holds(s) {
+		if s, err = boxapi.GetDomain.Get(b.n.Context(), b.Client); err == nil && !holds(s) {
 			err = fmt.Errorf("the status is %+v", s)
 		}
 		return err
@@ -157,7 +157,7 @@ func (b *box) waitForName(what string, holds func(api.DomainStatus) bool) (s api
 // waitForURL waits until the box reports that the public name works at url.
 func (b *box) waitForURL(url string) {
 	b.n.Helper()
-	b.waitForName(url, func(s api.DomainStatus) bool { return s.Works && s.URL == url })
+	b.waitForName(url, func(s boxapi.DomainStatus) bool { return s.Works && s.URL == url })
 }
 
 // waitForAnswer waits until "redhen domain" prints all of the given sentences.

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/cmd/redhen/e2e/webdriver"
 )
@@ -103,7 +103,7 @@ type syncClient struct {
 
 func (h *host) newSyncClient(at *box, url, login string) *syncClient {
 	h.n.Helper()
-	app, err := api.AddAppPassword.Call(h.n.Context(), at.Client, api.AddAppPasswordRequest{Login: login, Label: "laptop of " + h.Namespace})
+	app, err := boxapi.AddAppPassword.Call(h.n.Context(), at.Client, boxapi.AddAppPasswordRequest{Login: login, Label: "laptop of " + h.Namespace})
 	h.n.must(err)
 	return &syncClient{host: h, url: url, login: login, appPassword: app.Password, dir: h.n.TempDir(), homeDir: h.n.TempDir()}
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/public/domain/duckdnstest"
 	"redhen/cmd/redhen/e2e/publicname"
 	"redhen/cmd/redhen/e2e/webdriver"
@@ -117,9 +117,9 @@ func TestAtHome_LoginMovesOnlyIfBrowserReachesBox(t *testing.T) {
 		cmd.Stdin = strings.NewReader(publicname.TSIGKey + "\n")
 		n.output(cmd)
 		for _, b := range []*box{mill, oak, attic} {
-			b.waitForName("a certificate for the home name", func(s api.DomainStatus) bool { return s.HomeNameURL != "" })
+			b.waitForName("a certificate for the home name", func(s boxapi.DomainStatus) bool { return s.HomeNameURL != "" })
 		}
-		if s := mill.waitForName("the home name", func(s api.DomainStatus) bool { return s.HomeURL != "" }); s.ProblemCode != "" || s.URL != "" {
+		if s := mill.waitForName("the home name", func(s boxapi.DomainStatus) bool { return s.HomeURL != "" }); s.ProblemCode != "" || s.URL != "" {
 			n.Errorf("the status is %+v", s)
 		}
 		oak.waitForAnswer("DNS rebind protection")
@@ -127,7 +127,7 @@ func TestAtHome_LoginMovesOnlyIfBrowserReachesBox(t *testing.T) {
 		n.must(checkRecords(parentServerIP, ownName, dns.TypeA))
 		for range 2 { // a whole round knows both boxes, so the home name has settled on one of them
 			start := time.Now()
-			mill.waitForName("a new check", func(s api.DomainStatus) bool { return s.Reachability.CheckedAt.After(start) })
+			mill.waitForName("a new check", func(s boxapi.DomainStatus) bool { return s.Reachability.CheckedAt.After(start) })
 		}
 		named, other := mill, attic
 		if checkRecords(parentServerIP, homeHost, dns.TypeA, attic.Address.String()) == nil {

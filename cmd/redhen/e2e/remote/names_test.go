@@ -9,7 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/cmd/redhen/e2e/webdriver"
 )
@@ -67,7 +67,7 @@ func TestCertificateWatch_ReportsOnlyUnknownKeys(t *testing.T) {
 		mill := n.addHouse("mill", homeConfig{carrierNAT: true}, "--renew-look=3s")
 		n.addRelay().createCircle(mill)
 		first := mill.waitForName("a certificate", hasCertificate).CertExpiry
-		mill.waitForName("a renewal", func(s api.DomainStatus) bool { return s.CertExpiry.After(first.Add(20 * time.Second)) })
+		mill.waitForName("a renewal", func(s boxapi.DomainStatus) bool { return s.CertExpiry.After(first.Add(20 * time.Second)) })
 		checkAlarm := func() error { return containsAll(mill.statusText(), "unknown-certificate") }
 
 		mill.searchCertificates("after-renewal")
@@ -82,7 +82,7 @@ func TestCertificateWatch_ReportsOnlyUnknownKeys(t *testing.T) {
 }
 
 func (b *box) statusText() string {
-	report, err := api.GetStatus.Get(b.n.Context(), b.Client)
+	report, err := boxapi.GetStatus.Get(b.n.Context(), b.Client)
 	b.n.must(err)
 	return boxproc.FormatStatus(report)
 }

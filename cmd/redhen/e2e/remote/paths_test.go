@@ -13,7 +13,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/public/domain"
 	"redhen/cmd/redhen/e2e/webdriver"
 )
@@ -59,7 +59,7 @@ func TestAtHome_NameAndHomeLinkWork(t *testing.T) {
 		relay := n.addRelay()
 		mill, oak := n.addHouse("mill", homeConfig{upnp: true, rebindFiltered: true}), n.addHouse("oak", homeConfig{carrierNAT: true})
 		relay.createCircle(mill, oak)
-		mill.waitForName("a house that only outsiders reach", func(s api.DomainStatus) bool {
+		mill.waitForName("a house that only outsiders reach", func(s boxapi.DomainStatus) bool {
 			return slices.ContainsFunc(s.Reachability.Houses, func(h domain.HouseReachability) bool {
 				return h.IPv4.Result == domain.Reachable && h.OwnWiFi == domain.Unreachable
 			})

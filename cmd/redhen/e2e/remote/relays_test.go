@@ -11,7 +11,8 @@ import (
 
 	"github.com/miekg/dns"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/losthouse"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/cmd/redhen/e2e/webdriver"
 )
@@ -44,7 +45,7 @@ func TestSecondRelay_TakesOverLoginAndRenewal(t *testing.T) {
 		// wait therefore begins only when the renewal is due.
 		time.Sleep(time.Until(oldExpiry.Add(-time.Minute)))
 		for _, b := range []*box{mill, oak} {
-			b.waitForName("a renewed certificate", func(s api.DomainStatus) bool { return s.CertExpiry.After(oldExpiry.Add(time.Minute)) })
+			b.waitForName("a renewed certificate", func(s boxapi.DomainStatus) bool { return s.CertExpiry.After(oldExpiry.Add(time.Minute)) })
 		}
 		dora.waitForLoginPage(hensURL)
 	})
@@ -100,7 +101,7 @@ func TestRelayRestart_KeepsNamesAndRefusals(t *testing.T) {
 func (n *internet) declareStolen(stolen *box, others ...*box) {
 	for _, b := range others {
 		n.waitFor("the signature of "+b.keeper().Login, func() error {
-			_, err := api.DeclareLost.Call(n.Context(), b.Client, api.DeclareLostRequest{
+			_, err := losthouse.DeclareLost.Call(n.Context(), b.Client, losthouse.DeclareLostRequest{
 				BoxNameOrID: stolen.Namespace, IsStolen: true, KeeperLogin: b.keeper().Login, Password: password, TypedHouseName: stolen.houseName(),
 			})
 			return err

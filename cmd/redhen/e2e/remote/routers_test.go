@@ -9,6 +9,7 @@ import (
 	"github.com/miekg/dns"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/cmd/redhen/e2e/webdriver"
 )
 
@@ -78,12 +79,12 @@ func TestRouter_MapsNoWebPortWithoutName(t *testing.T) {
 		n.addVisitor("dora").waitForLoginPage(ownURL)
 		mill.waitForURL(ownURL)
 
-		n.must(api.RemoveDomain.Run(n.Context(), mill.Client, api.None{}))
+		n.must(boxapi.RemoveDomain.Run(n.Context(), mill.Client, api.None{}))
 		mill.home.waitForOpenPorts("4717")
 	})
 }
 
-func hasCertificate(s api.DomainStatus) bool { return !s.CertExpiry.IsZero() }
+func hasCertificate(s boxapi.DomainStatus) bool { return !s.CertExpiry.IsZero() }
 
 // A box can always reach its own IPv6 address, and so can its neighbour on the LAN. Neither counts as
 // a check from outside.
@@ -95,7 +96,7 @@ func TestRouter_ClosedIPv6FirewallIsNotPublished(t *testing.T) {
 			n.Helper()
 			start := time.Now()
 			mill.run("name", "test")
-			s := mill.waitForName("a new check", func(s api.DomainStatus) bool { return s.Reachability.CheckedAt.After(start) })
+			s := mill.waitForName("a new check", func(s boxapi.DomainStatus) bool { return s.Reachability.CheckedAt.After(start) })
 			if s.Works || s.URL != "" {
 				n.Errorf("the box claims that the name works: %+v", s)
 			}

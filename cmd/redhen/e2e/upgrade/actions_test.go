@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/status"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/provision/pair/ticket"
@@ -22,12 +22,12 @@ import (
 // renameHouse renames the house of box i and waits until all boxes report the new name.
 func (c *testCircle) renameHouse(i int, house string) {
 	c.t.Helper()
-	if err := api.Rename.Run(c.t.Context(), c.boxes[i].Client, api.RenameRequest{HouseName: house}); err != nil {
+	if err := boxapi.Rename.Run(c.t.Context(), c.boxes[i].Client, boxapi.RenameRequest{HouseName: house}); err != nil {
 		c.t.Fatal(err)
 	}
 	for _, b := range c.boxes {
 		c.waitUntil(b.StateDir+" tells of "+house, func() bool {
-			r, err := api.GetStatus.Get(c.t.Context(), b.Client)
+			r, err := boxapi.GetStatus.Get(c.t.Context(), b.Client)
 			return err == nil && slices.ContainsFunc(r.Houses, func(h status.House) bool { return h.Name == house })
 		})
 	}
@@ -38,7 +38,7 @@ func (c *testCircle) renameHouse(i int, house string) {
 func (c *testCircle) inviteUser(inviter, acceptor int, fullName, login string) string {
 	c.t.Helper()
 	all := c.boxes
-	i, err := api.InviteUser.Call(c.t.Context(), all[inviter].Client, api.InviteUserRequest{Login: login, FullName: fullName})
+	i, err := boxapi.InviteUser.Call(c.t.Context(), all[inviter].Client, boxapi.InviteUserRequest{Login: login, FullName: fullName})
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/backups/backupapi"
 	"redhen/cmd/redhen/boxproc"
 )
 
@@ -26,7 +26,7 @@ func TestPreviousRelease_BackupsRestoreAndContinue(t *testing.T) {
 		must(t, err)
 		return out
 	}
-	var added api.BackupCode
+	var added backupapi.BackupCode
 	must(t, json.Unmarshal(run(0, "backup", "add", "--dir", dir, "--keeper", keeperLogin(0)), &added))
 	code := added.Code
 	files := map[string]string{}
@@ -70,7 +70,7 @@ func TestPreviousRelease_BackupsRestoreAndContinue(t *testing.T) {
 	must(t, err)
 	c.restartBox(blank, current)
 	c.waitUntil("the restored box has taken over the directory", func() bool {
-		list, err := api.ListBackups.Get(t.Context(), c.boxes[blank].Client)
+		list, err := backupapi.ListBackups.Get(t.Context(), c.boxes[blank].Client)
 		return err == nil && len(list.Targets) == 1 && len(list.Targets[0].Snapshots) >= 3
 	})
 	backUp(blank, "fourth")

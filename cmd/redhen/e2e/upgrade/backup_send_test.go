@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/backups/backupapi"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/images/layout"
 )
@@ -30,7 +30,7 @@ func TestPreviousRelease_IsBackedUpByAnUpdatedBox(t *testing.T) {
 	c.waitForLevel(layout.FormatLevel-1, c.boxes...)
 	c.restartBox(1, current)
 	c.waitForOutput(c.boxes[1], "Last backup", "status")
-	list, err := api.ListBackups.Get(t.Context(), c.boxes[0].Client)
+	list, err := backupapi.ListBackups.Get(t.Context(), c.boxes[0].Client)
 	if must(t, err); len(list.Targets[0].Snapshots) != 1 || list.Targets[0].Bytes < size || list.Targets[0].UnreadableFiles > 0 {
 		t.Errorf("backups: %+v", list)
 	}

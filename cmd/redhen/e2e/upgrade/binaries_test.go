@@ -13,7 +13,7 @@ import (
 	"sync"
 	"testing"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/images/update/selfupdate/updatetest"
 	"redhen/provision/testtier/testkit"
@@ -137,7 +137,7 @@ func makeUpdateFile(t *testing.T, program string, level uint64) []byte {
 func (c *testCircle) installUpdate(i int, file []byte) {
 	c.t.Helper()
 	c.restartBox(i, buildUpdatable(c.t), "--updates")
-	_, err := c.boxes[i].UploadUpdate(c.t.Context(), bytes.NewReader(file))
+	_, err := boxapi.UploadUpdate(c.t.Context(), c.boxes[i].Client, bytes.NewReader(file))
 	must(c.t, err)
 	c.waitForRelease(c.boxes[i], 2)
 }
@@ -147,7 +147,7 @@ func (c *testCircle) installUpdate(i int, file []byte) {
 func (c *testCircle) waitForRelease(b *boxproc.Box, number uint64) {
 	c.t.Helper()
 	c.waitUntil(fmt.Sprint(b.StateDir, " runs release ", number), func() bool {
-		u, err := api.GetUpdateStatus.Get(c.t.Context(), b.Client)
+		u, err := boxapi.GetUpdateStatus.Get(c.t.Context(), b.Client)
 		return err == nil && !u.IsReleaseOnTrial && u.ReleaseNumber == number
 	})
 }

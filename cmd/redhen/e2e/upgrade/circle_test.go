@@ -17,7 +17,9 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/gifts"
+	"redhen/appliance/feature/losthouse"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/provision/testtier/testkit"
 )
@@ -54,7 +56,7 @@ func createCircle(t *testing.T, program string, houses int) *testCircle {
 func (c *testCircle) joinAllBoxes() {
 	t, houses := c.t, len(c.boxes)
 	t.Helper()
-	must(t, api.CreateCircle.Run(t.Context(), c.boxes[0].Client, api.CreateCircleRequest{CircleName: "Hens", HouseName: "House 0", BoxName: "box0", KeeperCredentials: api.KeeperCredentials{Login: keeperLogin(0), Password: password}}))
+	must(t, boxapi.CreateCircle.Run(t.Context(), c.boxes[0].Client, boxapi.CreateCircleRequest{CircleName: "Hens", HouseName: "House 0", BoxName: "box0", KeeperCredentials: boxapi.KeeperCredentials{Login: keeperLogin(0), Password: password}}))
 	for i := 1; i < houses; i++ {
 		must(t, c.joinBox(i, c.createInvite(0).Text))
 	}
@@ -89,9 +91,9 @@ func (c *testCircle) startNewBox(program string) int {
 	return len(c.boxes) - 1
 }
 
-func (c *testCircle) createInvite(at int) api.Ticket {
+func (c *testCircle) createInvite(at int) boxapi.Ticket {
 	c.t.Helper()
-	ticket, err := api.InviteBox.Call(c.t.Context(), c.boxes[at].Client, api.InviteBoxRequest{AutoApprove: true})
+	ticket, err := boxapi.InviteBox.Call(c.t.Context(), c.boxes[at].Client, boxapi.InviteBoxRequest{AutoApprove: true})
 	must(c.t, err)
 	return ticket
 }
@@ -99,8 +101,8 @@ func (c *testCircle) createInvite(at int) api.Ticket {
 func (c *testCircle) joinBox(i int, ticket string) error {
 	ctx, cancel := context.WithTimeout(c.t.Context(), waitTimeout)
 	defer cancel()
-	who := api.KeeperCredentials{Login: keeperLogin(i), Password: password}
-	return api.JoinCircle.Run(ctx, c.boxes[i].Client, api.JoinRequest{TicketText: ticket, HouseName: fmt.Sprint("House ", i), BoxName: fmt.Sprint("box", i), KeeperCredentials: who}, func(api.JoinProgress) {})
+	who := boxapi.KeeperCredentials{Login: keeperLogin(i), Password: password}
+	return boxapi.JoinCircle.Run(ctx, c.boxes[i].Client, boxapi.JoinRequest{TicketText: ticket, HouseName: fmt.Sprint("House ", i), BoxName: fmt.Sprint("box", i), KeeperCredentials: who}, func(boxapi.JoinProgress) {})
 }
 
 // startGiftBox has box 0 prepare the SD card settings for a gift box, which joins the circle by
@@ -108,7 +110,7 @@ func (c *testCircle) joinBox(i int, ticket string) error {
 func (c *testCircle) startGiftBox(program string, flags ...string) int {
 	c.t.Helper()
 	i, bootDir := c.startNewBox(program), c.t.TempDir()
-	g, err := api.CreateGift.Call(c.t.Context(), c.boxes[0].Client, api.GiftRequest{HouseName: fmt.Sprint("House ", i), BoxName: fmt.Sprint("box", i), RecipientLogin: keeperLogin(i), AutoApprove: true})
+	g, err := gifts.CreateGift.Call(c.t.Context(), c.boxes[0].Client, gifts.GiftRequest{HouseName: fmt.Sprint("House ", i), BoxName: fmt.Sprint("box", i), RecipientLogin: keeperLogin(i), AutoApprove: true})
 	must(c.t, err)
 	must(c.t, os.WriteFile(bootDir+"/redhen.toml", []byte(g.SettingsTOML), 0o600))
 	c.restartBox(i, program, append(flags, "--boot", bootDir)...)
@@ -131,7 +133,7 @@ func (c *testCircle) restartBox(i int, program string, flags ...string) {
 func (c *testCircle) waitUntilSafe(houses int) {
 	c.t.Helper()
 	c.retryUntilOK(func() error {
-		r, err := api.GetStatus.Get(c.t.Context(), c.boxes[0].Client)
+		r, err := boxapi.GetStatus.Get(c.t.Context(), c.boxes[0].Client)
 		if err == nil && (!r.IsFullyReplicated() || len(r.Houses) != houses) {
 			err = fmt.Errorf("not safe in %d houses: %+v", houses, r.Spaces)
 		}
@@ -145,7 +147,7 @@ func (c *testCircle) waitForLevel(level uint64, boxes ...*boxproc.Box) {
 	c.t.Helper()
 	for _, b := range boxes {
 		c.waitUntil(fmt.Sprint(b.StateDir, " knows of level ", level), func() bool {
-			about, err := api.GetBox.Get(c.t.Context(), b.Client)
+			about, err := boxapi.GetBox.Get(c.t.Context(), b.Client)
 			if about.CircleFormatLevel > level {
 				c.t.Fatalf("%s: level %d, want %d", b.StateDir, about.CircleFormatLevel, level)
 			}
@@ -162,8 +164,8 @@ func (c *testCircle) waitForRejoinRequest(i int, tooOld bool) (at *boxproc.Box) 
 	c.waitUntil(fmt.Sprint("box ", i, " asks to come home; too old: ", tooOld), func() bool {
 		return slices.ContainsFunc(c.boxes, func(b *boxproc.Box) bool {
 			at = b
-			list, _ := api.ListInvites.Get(c.t.Context(), b.Client) // empty if the box is not running
-			return slices.ContainsFunc(list.PendingBoxes, func(w api.PendingBox) bool { return w.IsRejoining && w.NeedsUpdate == tooOld })
+			list, _ := boxapi.ListInvites.Get(c.t.Context(), b.Client) // empty if the box is not running
+			return slices.ContainsFunc(list.PendingBoxes, func(w boxapi.PendingBox) bool { return w.IsRejoining && w.NeedsUpdate == tooOld })
 		})
 	})
 	return at
@@ -175,7 +177,7 @@ func (c *testCircle) takeOver() {
 	c.t.Helper()
 	c.boxes[1].Stop()
 	c.retryUntilOK(func() error {
-		return api.TakeOver.Run(c.t.Context(), c.boxes[0].Client, api.TakeoverRequest{LostHouses: []string{"House 1"}, KeeperLogin: keeperLogin(0), Password: password})
+		return losthouse.TakeOver.Run(c.t.Context(), c.boxes[0].Client, losthouse.TakeoverRequest{LostHouses: []string{"House 1"}, KeeperLogin: keeperLogin(0), Password: password})
 	})
 }
 

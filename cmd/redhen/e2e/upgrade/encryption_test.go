@@ -12,7 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/encryption"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/board/disk/fscrypt/fscrypttest"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/images/layout"
@@ -103,8 +104,8 @@ func (c *testCircle) wipeFreeSpace() error {
 func (c *testCircle) waitForUnwiped(want bool) {
 	c.t.Helper()
 	c.waitUntil(fmt.Sprint("unwiped is ", want), func() bool {
-		s, _ := api.GetLockStatus.Get(c.t.Context(), c.boxes[0].Client)
-		return slices.ContainsFunc(s.Boxes, func(b api.BoxLockStatus) bool {
+		s, _ := encryption.GetLockStatus.Get(c.t.Context(), c.boxes[0].Client)
+		return slices.ContainsFunc(s.Boxes, func(b encryption.BoxLockStatus) bool {
 			return b.Name == "box1" && b.State == "locked" && b.Unwiped == want && strings.Contains(b.Message, "lock wipe") == want
 		})
 	})
@@ -167,8 +168,8 @@ func (c *testCircle) checkCannotBeClaimed(cfg boxproc.Config) {
 	b, err := boxproc.Start(c.t.Context(), cfg)
 	must(c.t, err)
 	defer b.Stop()
-	who := api.KeeperCredentials{Login: "fox", Password: password}
-	err = api.CreateCircle.Run(c.t.Context(), b.Client, api.CreateCircleRequest{CircleName: "Foxes", HouseName: "Den", BoxName: "den", KeeperCredentials: who})
+	who := boxapi.KeeperCredentials{Login: "fox", Password: password}
+	err = boxapi.CreateCircle.Run(c.t.Context(), b.Client, boxapi.CreateCircleRequest{CircleName: "Foxes", HouseName: "Den", BoxName: "den", KeeperCredentials: who})
 	if _, statErr := os.Stat(filepath.Join(cfg.StateDir, statedir.KeyFile)); err == nil || statErr == nil {
 		c.t.Errorf("the old release treats the box as new: %v", err)
 	}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/images/layout"
@@ -31,7 +31,7 @@ func TestFirstRelease_SharesCircleWithCurrent(t *testing.T) {
 	c.addBox(1, current)
 	c.waitUntil("all five houses know each other", func() bool {
 		return !slices.ContainsFunc(c.boxes, func(b *boxproc.Box) bool {
-			r, err := api.GetStatus.Get(t.Context(), b.Client)
+			r, err := boxapi.GetStatus.Get(t.Context(), b.Client)
 			return err != nil || len(r.Houses) != 5
 		})
 	})
@@ -86,7 +86,7 @@ func TestFirstRelease_LetsNewerBoxRejoin(t *testing.T) {
 	c.takeOver()
 	c.restartBox(1, buildCurrent(t, ""))
 	c.writeFiles(c.newDAVClient(1, 1), "Maße")
-	must(t, api.ApproveBox.Run(t.Context(), c.waitForRejoinRequest(1, false).Client, api.PendingBoxRequest{Box: "box1"}))
+	must(t, boxapi.ApproveBox.Run(t.Context(), c.waitForRejoinRequest(1, false).Client, boxapi.PendingBoxRequest{Box: "box1"}))
 	c.retryUntilOK(func() error { return c.newDAVClient(0, 1).checkFiles("", fileContents{"Maße": "Maße"}) })
 	c.waitForLevel(1, c.boxes...)
 }

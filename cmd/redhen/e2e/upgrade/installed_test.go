@@ -6,7 +6,7 @@ import (
 	"bytes"
 	"testing"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/images/update/selfupdate/updatetest"
 )
@@ -30,7 +30,7 @@ func TestInstalledBox_UpdatesAndRollsBack(t *testing.T) {
 		{4, 4, binary, "was updated to version 0.4"},
 	} {
 		file := updatetest.BuildUpdate(t, r.number, updatetest.StampedExecutable(t, r.number, r.binary))
-		if _, err := c.boxes[1].UploadUpdate(t.Context(), bytes.NewReader(file)); err != nil {
+		if _, err := boxapi.UploadUpdate(t.Context(), c.boxes[1].Client, bytes.NewReader(file)); err != nil {
 			t.Fatal(err)
 		}
 		c.waitForOutput(c.boxes[0], r.wantEvent, "diary")
@@ -39,7 +39,7 @@ func TestInstalledBox_UpdatesAndRollsBack(t *testing.T) {
 	l.stop()
 	c.boxes[1].Kill()
 	c.waitUntil("the box ends with its starter, and can start again", func() bool {
-		if _, err := api.GetBox.Get(t.Context(), c.boxes[1].Client); err == nil {
+		if _, err := boxapi.GetBox.Get(t.Context(), c.boxes[1].Client); err == nil {
 			return false
 		}
 		b, err := boxproc.Start(t.Context(), c.boxes[1].Config)

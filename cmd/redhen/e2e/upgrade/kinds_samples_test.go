@@ -23,7 +23,7 @@ import (
 	"redhen/appliance/feature/buckets/s3/s3test"
 	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/tunnel"
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/cmd/redhen/e2e/publicname"
 	"redhen/provision/testtier/testkit"
@@ -464,7 +464,7 @@ func (o *sampleOwner) createResetLink() verifyFunc {
 }
 
 func (o *sampleOwner) createInvitation() verifyFunc {
-	invitation, err := api.InviteUser.Call(o.t.Context(), o.circle.boxes[o.box].Client, api.InviteUserRequest{Login: o.name + "guest", FullName: o.text})
+	invitation, err := boxapi.InviteUser.Call(o.t.Context(), o.circle.boxes[o.box].Client, boxapi.InviteUserRequest{Login: o.name + "guest", FullName: o.text})
 	must(o.t, err)
 	return o.circle.newVisitor().finds("/welcome/"+invitation.Code, "Welcome to Hens")
 }

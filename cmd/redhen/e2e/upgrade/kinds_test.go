@@ -15,7 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/encryption"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/public/domain"
 	"redhen/board/disk/fscrypt/fscrypttest"
 	"redhen/cmd/redhen/boxproc"
@@ -143,7 +144,7 @@ func (c *encryptedCircle) setPublicName() {
 	t.Cleanup(c.authority.Close)
 	roots, err := os.ReadFile(c.authority.EndpointCertFile)
 	must(t, err)
-	must(t, api.SetDomain.Run(t.Context(), c.boxes[0].Client, domain.Settings{
+	must(t, boxapi.SetDomain.Run(t.Context(), c.boxes[0].Client, domain.Settings{
 		Domain: publicname.CircleDomain, Zone: publicname.DNSZone, DNSProvider: domain.ProviderRFC2136, NameServer: publicname.DNSServerAddr,
 		TSIGKeyName: publicname.TSIGKeyName, TSIGSecret: publicname.TSIGKey, Resolvers: []string{publicname.DNSServerAddr},
 		ACMEDirectoryURL: publicname.ACMEDirectoryURL, RootCAs: string(roots), CTSearch: "off",
@@ -172,8 +173,8 @@ func (c *encryptedCircle) waitUntilLocked() {
 	c.t.Helper()
 	for _, b := range c.boxes {
 		c.retryUntilOK(func() error {
-			s, err := api.GetLockStatus.Get(c.t.Context(), b.Client)
-			isUnprotected := func(b api.BoxLockStatus) bool { return b.State != "locked" }
+			s, err := encryption.GetLockStatus.Get(c.t.Context(), b.Client)
+			isUnprotected := func(b encryption.BoxLockStatus) bool { return b.State != "locked" }
 			if err == nil && (len(s.Boxes) != len(c.boxes) || slices.ContainsFunc(s.Boxes, isUnprotected) || clearkey.Exists(b.StateDir)) {
 				err = fmt.Errorf("%s is not locked, or knows of a box that is not: %+v", b.LogFile, s)
 			}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"testing"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/merges"
 	"redhen/images/layout"
 )
 
@@ -19,7 +19,7 @@ func TestCircleMerge_BlockedByOldBox(t *testing.T) {
 	must(t, mixed.joinBox(mixed.startNewBox(current), mixed.createInvite(0).Text))
 	upToDate.waitForLevel(layout.FormatLevel, upToDate.boxes...)
 	previewMerge := func(c *testCircle, at int, ticket string) string {
-		preview, err := api.PreviewMerge.Call(t.Context(), c.boxes[at].Client, api.MergeRequest{TicketText: ticket})
+		preview, err := merges.PreviewMerge.Call(t.Context(), c.boxes[at].Client, merges.MergeRequest{TicketText: ticket})
 		return fmt.Sprint(preview, err)
 	}
 	upToDate.checkContains(previewMerge(upToDate, 0, mixed.createInvite(0).Text), "A box in the other circle needs an update. Nothing was changed.")

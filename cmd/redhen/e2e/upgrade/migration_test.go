@@ -9,7 +9,10 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/files/fileapi"
+	"redhen/appliance/feature/losthouse"
+	"redhen/appliance/feature/maintenance"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/images/layout"
@@ -70,7 +73,7 @@ func TestLevel_RisesWhenLastOldBoxRetires(t *testing.T) {
 	l.stopFuncs[2]()
 	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
-	must(t, api.Retire.Run(ctx, c.boxes[2].Client, api.RetireRequest{TypedBoxName: "box2"}, func(api.RetireProgress) {}))
+	must(t, maintenance.Retire.Run(ctx, c.boxes[2].Client, maintenance.RetireRequest{TypedBoxName: "box2"}, func(maintenance.RetireProgress) {}))
 	l.checkMigrated(c.boxes[:2]...)
 	l.stopAndVerify(c.boxes[:2]...)
 }
@@ -89,7 +92,7 @@ func TestLevel_RisesWhenLastOldBoxIsDeclaredLost(t *testing.T) {
 	l.stopFuncs[2]()
 	for i, more := 0, 1; more > 0; i++ {
 		c.retryUntilOK(func() error {
-			result, err := api.DeclareLost.Call(t.Context(), c.boxes[0].Client, api.DeclareLostRequest{BoxNameOrID: "box2", TypedHouseName: "House 2", KeeperLogin: keeperLogin(i), Password: password})
+			result, err := losthouse.DeclareLost.Call(t.Context(), c.boxes[0].Client, losthouse.DeclareLostRequest{BoxNameOrID: "box2", TypedHouseName: "House 2", KeeperLogin: keeperLogin(i), Password: password})
 			more = result.SignaturesNeeded
 			return err
 		})
@@ -182,7 +185,7 @@ func (w *workload) checkRejoinRefusedAsTooOld(i int) {
 	c.t.Helper()
 	c.restartBox(i, c.boxes[i].BinaryPath)
 	at := c.waitForRejoinRequest(i, true)
-	c.checkContains(fmt.Sprint(api.ApproveBox.Run(c.t.Context(), at.Client, api.PendingBoxRequest{Box: fmt.Sprint("box", i)})), "too old for this circle")
+	c.checkContains(fmt.Sprint(boxapi.ApproveBox.Run(c.t.Context(), at.Client, boxapi.PendingBoxRequest{Box: fmt.Sprint("box", i)})), "too old for this circle")
 	c.waitForOutput(at, "It needs an update to rejoin", "status")
 	c.waitForOutput(c.boxes[i], "Call whoever looks after", "status")
 	if !w.runRound(c.newDAVClient(i, i), "apart/", false) {
@@ -200,11 +203,11 @@ func (w *workload) upgradeAndRejoin(i int) {
 	c := w.circle
 	c.t.Helper()
 	c.restartBox(i, buildCurrent(c.t, ""))
-	must(c.t, api.ApproveBox.Run(c.t.Context(), c.waitForRejoinRequest(i, false).Client, api.PendingBoxRequest{Box: fmt.Sprint("box", i)}))
+	must(c.t, boxapi.ApproveBox.Run(c.t.Context(), c.waitForRejoinRequest(i, false).Client, boxapi.PendingBoxRequest{Box: fmt.Sprint("box", i)}))
 	c.waitUntilSafe(len(c.boxes))
 	w.stopAndVerify(c.boxes...)
 	w.checkReplicasIdentical(layout.FormatLevel, c.boxes...)
-	list, err := c.boxes[0].ListDir(c.t.Context(), keeperLogin(i), "")
+	list, err := fileapi.SpaceTree(c.boxes[0].Client, keeperLogin(i)).List(c.t.Context(), "")
 	must(c.t, err)
 	names := map[string]string{} // keyed by file content
 	for _, e := range list {

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/images/layout"
 )
 
@@ -68,7 +68,7 @@ func TestNextRelease_UpdatesRemovedBoxBeforeRejoin(t *testing.T) {
 	c.writeFiles(c.newDAVClient(1, 1), "apart")
 	c.restartBox(1, current, "--updates")
 	c.waitForRelease(c.boxes[1], 2)
-	must(t, api.ApproveBox.Run(t.Context(), c.waitForRejoinRequest(1, false).Client, api.PendingBoxRequest{Box: "box1"}))
+	must(t, boxapi.ApproveBox.Run(t.Context(), c.waitForRejoinRequest(1, false).Client, boxapi.PendingBoxRequest{Box: "box1"}))
 	c.retryUntilOK(func() error { return c.newDAVClient(0, 1).checkFiles("", fileContents{"apart": "apart"}) })
 }
 

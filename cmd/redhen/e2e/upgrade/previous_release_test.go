@@ -7,7 +7,8 @@ import (
 	"net/http"
 	"testing"
 
-	"redhen/appliance/frontend/api"
+	"redhen/appliance/feature/losthouse"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/images/layout"
 )
 
@@ -45,7 +46,7 @@ func TestPreviousRelease_RemovedBoxRejoinsAfterUpgrade(t *testing.T) {
 	c.waitForOutput(c.boxes[1], "needs an update before it can rejoin", "status")
 	c.writeFiles(c.newDAVClient(1, 1), "apart")
 	c.restartBox(1, current)
-	must(t, api.ApproveBox.Run(t.Context(), c.waitForRejoinRequest(1, false).Client, api.PendingBoxRequest{Box: "box1"}))
+	must(t, boxapi.ApproveBox.Run(t.Context(), c.waitForRejoinRequest(1, false).Client, boxapi.PendingBoxRequest{Box: "box1"}))
 	c.retryUntilOK(func() error { return c.newDAVClient(0, 1).checkFiles("", fileContents{"apart": "apart"}) })
 }
 
@@ -57,7 +58,7 @@ func testSharedCircleAndUpgrade(t *testing.T, commit string, level uint64, theft
 	old, current := buildAtCommit(t, commit, "redhen"), buildCurrent(t, "")
 	c := createCircle(t, old, 2)
 	c.waitForLevel(level, c.boxes...)
-	app, err := api.AddAppPassword.Call(t.Context(), c.boxes[1].Client, api.AddAppPasswordRequest{Login: keeperLogin(1), Label: "Phone"})
+	app, err := boxapi.AddAppPassword.Call(t.Context(), c.boxes[1].Client, boxapi.AddAppPasswordRequest{Login: keeperLogin(1), Label: "Phone"})
 	must(t, err)
 	l := c.startWorkload()
 	c.restartBox(0, current)
@@ -76,7 +77,7 @@ func testSharedCircleAndUpgrade(t *testing.T, commit string, level uint64, theft
 	defer stolen.Stop()
 	for i, missing := 0, 1; missing > 0; i++ {
 		c.retryUntilOK(func() error {
-			agreed, err := api.DeclareLost.Call(t.Context(), c.boxes[0].Client, api.DeclareLostRequest{BoxNameOrID: "box3", IsStolen: true, KeeperLogin: keeperLogin(i), Password: password, TypedHouseName: "House 3"})
+			agreed, err := losthouse.DeclareLost.Call(t.Context(), c.boxes[0].Client, losthouse.DeclareLostRequest{BoxNameOrID: "box3", IsStolen: true, KeeperLogin: keeperLogin(i), Password: password, TypedHouseName: "House 3"})
 			missing = agreed.SignaturesNeeded
 			return err
 		})

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"redhen/appliance/feature/maintenance"
 	"redhen/appliance/frontend/api"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/provision/ident"
@@ -83,7 +84,7 @@ func (w *workload) checkReplicasIdentical(level uint64, boxes ...*boxproc.Box) {
 	c.retryUntilOK(func() error {
 		seen, marked, pairs := map[string]stateSummary{}, map[string]bool{}, 0
 		for _, b := range boxes {
-			if _, err := api.Scrub.Call(c.t.Context(), b.Client, api.None{}, func(api.ScrubProgress) {}); err != nil { // a scrub flushes the state files, which might otherwise stay outdated on disk for minutes
+			if _, err := maintenance.Scrub.Call(c.t.Context(), b.Client, api.None{}, func(maintenance.ScrubProgress) {}); err != nil { // a scrub flushes the state files, which might otherwise stay outdated on disk for minutes
 				return err
 			}
 			for shard, path := range stateFilePaths(b) {

@@ -1,0 +1,2 @@
+// Package backupapi declares the operations of backups and backup partners.
+package backupapi

@@ -1,0 +1,2 @@
+// Package fileapi declares the operations that list, export and rewind files.
+package fileapi

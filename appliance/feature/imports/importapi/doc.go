@@ -1,0 +1,2 @@
+// Package importapi declares the operations that import photos.
+package importapi

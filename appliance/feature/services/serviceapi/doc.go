@@ -1,0 +1,2 @@
+// Package serviceapi declares the operations of services and hosted programs.
+package serviceapi

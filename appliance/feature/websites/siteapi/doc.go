@@ -1,0 +1,2 @@
+// Package siteapi declares the operations of websites.
+package siteapi

@@ -1,0 +1,2 @@
+// Package boxapi declares the operations that every box has, whichever features it runs.
+package boxapi
