@@ -1,0 +1,49 @@
+package boot
+
+import (
+	"context"
+
+	"redhen/appliance/files/audience"
+	"redhen/appliance/files/space"
+	"redhen/appliance/health/facts"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// lostFiles returns the files whose content is lost, by space, for the status report.
+func (a *Appliance) lostFiles(ctx context.Context) map[ident.ShardID][]facts.LostFile {
+	all := map[ident.ShardID][]facts.LostFile{}
+	for id, found := range a.raftNode.FilesWithMissingChunks() {
+		all[id] = nil // the report tells a space without lost files from one that was not checked
+		if len(found) == 0 {
+			continue
+		}
+		grants, err := a.Albums().Audience().LoadSpace(ctx, id)
+		for _, f := range found {
+			lost := facts.LostFile{Path: f.Path, Node: f.Entry.Node, Author: f.Entry.Author}
+			if err == nil { // otherwise the author learns only the number of the files
+				lost.PathForAuthor = a.pathForAuthor(grants, f)
+			}
+			all[id] = append(all[id], lost)
+		}
+	}
+	return all
+}
+
+// pathForAuthor returns the path under which the author of a file knows it, starting with the title
+// of the shared folder or album. It returns "" if the author cannot open the file.
+func (a *Appliance) pathForAuthor(grants *audience.Grants, f catalog.SearchResult) (path string) {
+	entry := space.Info{Path: "/" + f.Path, Author: f.Entry.Author, Props: f.Entry.DeadProps}
+	name, inside, ok := grants.PathFor(entry.Author, entry)
+	// mutant: name a lost file to an author who cannot open it
+	if !ok {
+		return ""
+	}
+	_ = a.raftNode.ViewCircleState(func(v circlestate.View) error { // on error, the file stays unnamed
+		sp, _ := v.SpaceOrShareByName(name)
+		path = sp.Title + inside
+		return nil
+	})
+	return path
+}
