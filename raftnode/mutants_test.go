@@ -49,12 +49,12 @@ const (
 
 var mutants = []mutant{
 	{name: "skip the fsync of the Raft log", failingTest: twoHousesScenario, isQuick: true, mutation: skipStatement},
-	{name: "treat a box that has chunks as new", failingTest: "TestOpen_TreatsBoxAsNewOnlyWithoutCircleData", testPackage: "../appliance", mutation: skipStatement},
-	{name: "let a box that lost its circle state be claimed", failingTest: "TestOpen_TreatsBoxAsNewOnlyWithoutCircleData", testPackage: "../appliance", mutation: `return c.IsClaimed()`},
-	{name: "generate a new box key although circle data exists", failingTest: "TestOpen_TreatsBoxAsNewOnlyWithoutCircleData", testPackage: "../appliance", mutation: forceCondition},
-	{name: "serve requests normally in degraded mode", failingTest: "TestDegraded_WithoutCircleState", testPackage: "../appliance", mutation: skipStatement},
-	{name: "run operations in a restricted mode", failingTest: "TestOperations_UnlocksOnlyALockedBox", testPackage: "../appliance", mutation: skipStatement},
-	{name: "accept writes while the box key is missing", failingTest: "TestDegraded_WithoutKey", testPackage: "../appliance",
+	{name: "treat a box that has chunks as new", failingTest: "TestOpen_TreatsBoxAsNewOnlyWithoutCircleData", testPackage: "../appliance/boot", mutation: skipStatement},
+	{name: "let a box that lost its circle state be claimed", failingTest: "TestOpen_TreatsBoxAsNewOnlyWithoutCircleData", testPackage: "../appliance/boot", mutation: `return c.IsClaimed()`},
+	{name: "generate a new box key although circle data exists", failingTest: "TestOpen_TreatsBoxAsNewOnlyWithoutCircleData", testPackage: "../appliance/boot", mutation: forceCondition},
+	{name: "serve requests normally in degraded mode", failingTest: "TestDegraded_WithoutCircleState", testPackage: "../appliance/boot", mutation: skipStatement},
+	{name: "run operations in a restricted mode", failingTest: "TestOperations_UnlocksOnlyALockedBox", testPackage: "../appliance/boot", mutation: skipStatement},
+	{name: "accept writes while the box key is missing", failingTest: "TestDegraded_WithoutKey", testPackage: "../appliance/boot",
 		mutation: `if why.CanReadFiles() && r.Method == "PUT" { open.ServeHTTP(w, r); return }`},
 	{name: "mirror a disk key within one house", failingTest: "TestPeerKeys_Mirror", testPackage: "../appliance/system/disklock", mutation: skipStatement},
 	{name: "hand over a disk key without checking the router tag", failingTest: "TestPeerKeys_DecisionTable", testPackage: "../appliance/system/disklock", mutation: forceCondition},

@@ -75,7 +75,7 @@ func newFolderAccessEnv(t *testing.T, box *appliancetest.Box) *folderAccessEnv {
 	e.putPrivate("/Recipes/hidden.jpg", map[string][]byte{photometa.VisibilityProp: photometa.FormatVisibility(photometa.Hidden)})
 	e.putPrivate("/Private/outside.jpg", nil)
 	e.putPrivate("/Private/classified.txt", nil)
-	e.share, err = box.Albums().ShareFolder(ctx, robin, "/Recipes", []circlestate.SpaceMember{{Account: bert, Permission: circlestate.PermissionAdd, CanEdit: true}})
+	e.share, err = albumsOf(box).ShareFolder(ctx, robin, "/Recipes", []circlestate.SpaceMember{{Account: bert, Permission: circlestate.PermissionAdd, CanEdit: true}})
 	must(t, err)
 	member, err := box.Space(ctx, bert, e.share.SpaceName)
 	must(t, err)

@@ -64,7 +64,7 @@ func fillLibrary(t *testing.T, box *appliancetest.Box) (shown []byte, oldVersion
 func TestAccess_PartnerSeesOnlySharedPhotos(t *testing.T) {
 	testtier.LongOnly(t)
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{EnableWebUI: true})
+		w := newSimulation(t, appliancetest.Config{EnableWebUI: true})
 		first := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
 		first.CreateCircle("Henhouse", "ada")
 		for _, keeper := range []string{"bert", "carl", "dora"} {
@@ -144,7 +144,7 @@ func TestAccess_PartnerSeesOnlySharedPhotos(t *testing.T) {
 func checkFolderInTimeline(t *testing.T, ownerBox, box *appliancetest.Box, owner, member ident.AccountID) {
 	t.Helper()
 	ownerBox.MustWrite("ada", "/Other/party.jpg", phototest.Photo{ColourSeed: 20}.JPEG())
-	testkit.Value(ownerBox.Albums().ShareFolder(t.Context(), owner, "/Other", []circlestate.SpaceMember{{Account: member, Permission: circlestate.PermissionView}}))
+	testkit.Value(albumsOf(ownerBox).ShareFolder(t.Context(), owner, "/Other", []circlestate.SpaceMember{{Account: member, Permission: circlestate.PermissionView}}))
 	time.Sleep(time.Minute) // the boxes read the photo
 	bert := box.LoggedInBrowser("bert")
 	bert.Get("/photos").WantNo("party.jpg")

@@ -102,7 +102,7 @@ func (c accessClient) send(method, path, body string) pagetest.Response {
 // newAccessClients returns a client for nobody, which comes first, and for each credential of robin,
 // who keeps no box, of bert, who keeps another box, and of anna, who keeps this one.
 func newAccessClients(t *testing.T, box *appliancetest.Box) []accessClient {
-	metrics, err := box.AlertNotifier().CreateMetricsKey(t.Context(), mustAccountID(t, box, "anna"))
+	metrics, err := box.Core().Alerts.CreateMetricsKey(t.Context(), mustAccountID(t, box, "anna"))
 	must(t, err)
 	clients := []accessClient{
 		{rank: "public", column: "nobody", browser: box.NewBrowser()},

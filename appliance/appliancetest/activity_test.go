@@ -36,7 +36,7 @@ func withActivityCircle(t *testing.T, fn func(c *activityEnv, boxes []*appliance
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(time.Date(2030, 6, 1, 17, 56, 0, 0, time.Local)))
 		c := &activityEnv{}
-		c.webCircleEnv = webCircleEnv{appliancetest.New(t, appliancetest.Config{EnableWebUI: true, SendMail: c.send}), t}
+		c.webCircleEnv = webCircleEnv{newSimulation(t, appliancetest.Config{EnableWebUI: true, SendMail: c.send}), t}
 		for i, keeper := range []string{"ada", "bert", "carl"} {
 			if b := c.StartBox(keeper+"s", keeper+" street", c.Net.AddMachine()); i == 0 {
 				b.CreateCircle("Henhouse", keeper)
@@ -47,7 +47,7 @@ func withActivityCircle(t *testing.T, fn func(c *activityEnv, boxes []*appliance
 		first := c.Boxes()[0]
 		c.WaitSettled()
 		var err error
-		c.album, err = first.Albums().CreateAlbum(t.Context(), mustAccountID(t, first, "ada"), album.CreateOptions{
+		c.album, err = albumsOf(first).CreateAlbum(t.Context(), mustAccountID(t, first, "ada"), album.CreateOptions{
 			Title: "Summer", Members: []circlestate.SpaceMember{{Account: mustAccountID(t, first, "bert"), Permission: circlestate.PermissionManage}},
 		})
 		must(t, err)
@@ -58,14 +58,14 @@ func withActivityCircle(t *testing.T, fn func(c *activityEnv, boxes []*appliance
 }
 
 func (e *activityEnv) addPhoto(b *appliancetest.Box, login string, n int) {
-	fs, err := b.Albums().UserFS(mustAccountID(e.t, b, login), e.album.SpaceName)
+	fs, err := albumsOf(b).UserFS(mustAccountID(e.t, b, login), e.album.SpaceName)
 	must(e.t, err)
 	_, err = fs.Put(e.t.Context(), fmt.Sprintf("/%d.jpg", n), strings.NewReader(string(phototest.Photo{ColourSeed: n}.JPEG())), space.PutOptions{})
 	must(e.t, err)
 }
 
 func (e *activityEnv) reactions(b *appliancetest.Box, login string) album.FileReactions {
-	r, err := album.NewReactionStore(b.Albums(), time.Now).ForFile(e.t.Context(), mustAccountID(e.t, b, login), e.album.SpaceName, "/1.jpg")
+	r, err := album.NewReactionStore(albumsOf(b), time.Now).ForFile(e.t.Context(), mustAccountID(e.t, b, login), e.album.SpaceName, "/1.jpg")
 	must(e.t, err)
 	return r
 }
@@ -107,7 +107,7 @@ func TestActivity_FollowsAlbumsAcrossHouses(t *testing.T) {
 		boxes[1].Machine.SetUnplugged(true)
 		time.Sleep(10 * time.Second)
 		c.comment(boxes[1], "bert", "Late")
-		must(t, boxes[0].Albums().SetMemberPermission(ctx, mustAccountID(t, boxes[0], "bert"), c.album.SpaceName, circlestate.SpaceMember{Account: mustAccountID(t, boxes[0], "carl"), Permission: circlestate.PermissionView}))
+		must(t, albumsOf(boxes[0]).SetMemberPermission(ctx, mustAccountID(t, boxes[0], "bert"), c.album.SpaceName, circlestate.SpaceMember{Account: mustAccountID(t, boxes[0], "carl"), Permission: circlestate.PermissionView}))
 		c.wantDot(carl, true)
 		carl.Get("/shared/activity").WantText("@activity.shared.album|name=bert|title=Summer")
 		c.comment(boxes[2], "carl", "Early")
@@ -121,14 +121,14 @@ func TestActivity_FollowsAlbumsAcrossHouses(t *testing.T) {
 		must(t, err)
 		must(t, c.reactions(boxes[0], "ada").DeleteComment(ctx, list.Comments[0].ID))
 		ada.Get("/shared/activity").WantNo("Nice")
-		must(t, boxes[2].Albums().Leave(ctx, mustAccountID(t, boxes[2], "carl"), c.album.SpaceName))
+		must(t, albumsOf(boxes[2]).Leave(ctx, mustAccountID(t, boxes[2], "carl"), c.album.SpaceName))
 		c.wantDot(carl, false)
 		carl.Get("/shared/activity").WantNo("Summer")
 
-		link, err := boxes[0].ShareLinks().Create(ctx, mustAccountID(t, boxes[0], "ada"), sharelink.CreateOptions{Space: c.album.SpaceName, Path: "/", Settings: sharelink.Settings{AllowUpload: true}})
+		link, err := shareLinksOf(boxes[0]).Create(ctx, mustAccountID(t, boxes[0], "ada"), sharelink.CreateOptions{Space: c.album.SpaceName, Path: "/", Settings: sharelink.Settings{AllowUpload: true}})
 		must(t, err)
-		key, _ := boxes[0].ShareLinks().URLKey(link)
-		visit, err := boxes[0].ShareLinks().Open(ctx, key)
+		key, _ := shareLinksOf(boxes[0]).URLKey(link)
+		visit, err := shareLinksOf(boxes[0]).Open(ctx, key)
 		must(t, err)
 		must(t, visit.LoadTarget(ctx))
 		visit.Guest = sharelink.Guest{ID: "secret", Name: "Mia"}
@@ -227,7 +227,7 @@ func TestDailyEmail_SentOnceADay(t *testing.T) {
 		t, ada, bert := c.t, boxes[0].LoggedInBrowser("ada"), boxes[1].LoggedInBrowser("bert")
 		ada.Get("/me").WantText("@activity.email")
 		ada.Get("/shared/email").WantText("@activity.email.no-server", "@activity.email.off")
-		must(t, boxes[0].AlertNotifier().SetMailServer(t.Context(), mustAccountID(t, boxes[0], "ada"), mail.Server{Host: "smtp.example.org", FromAddress: "box@example.org"}))
+		must(t, boxes[0].Core().Alerts.SetMailServer(t.Context(), mustAccountID(t, boxes[0], "ada"), mail.Server{Host: "smtp.example.org", FromAddress: "box@example.org"}))
 		ada.PostForm("/shared/email", "mail", "ada@example.org\r\nBcc: x@example.org").WantStatus(http.StatusUnprocessableEntity)
 		ada.PostForm("/shared/email", "mail", "ada@example.org").WantText("@activity.email.on").WantNo("@activity.email.no-server")
 		time.Sleep(3 * time.Second) // Bert's box receives the vault's key
@@ -248,7 +248,7 @@ func TestDailyEmail_SentOnceADay(t *testing.T) {
 		}
 
 		// The sending house is lost. The next leader sends nothing more today, and the rest tomorrow.
-		sender := slices.IndexFunc(boxes, func(b *appliancetest.Box) bool { return b.Gateway().CircleLeader(t.Context()) == b.ID() })
+		sender := slices.IndexFunc(boxes, func(b *appliancetest.Box) bool { return b.Core().Gateway.CircleLeader(t.Context()) == b.ID() })
 		boxes[sender].Stop()
 		survivors := slices.Delete(slices.Clone(boxes), sender, sender+1)
 		c.comment(survivors[0], "ada", "Second")

@@ -112,7 +112,7 @@ type adviceStory struct {
 
 func startAdviceStory(t *testing.T, seed uint64) *adviceStory {
 	s := &adviceStory{
-		Env:         appliancetest.New(t, appliancetest.Config{EnableWebUI: true}),
+		Env:         newSimulation(t, appliancetest.Config{EnableWebUI: true}),
 		t:           t,
 		rand:        rand.New(rand.NewPCG(seed, 0)),
 		deletesSent: seed&2 != 0,
@@ -182,7 +182,7 @@ func (s *adviceStory) createFiles(h *adviceHouse) {
 		s.addCalendarWithdrawal(h, fmt.Sprint("Work ", i))
 	}
 	members := []circlestate.SpaceMember{{Account: s.bert, Permission: circlestate.PermissionAdd}}
-	s.sharedSpace = testkit.Value(h.Albums().ShareFolder(s.t.Context(), s.robin, "/Family", members)).SpaceName
+	s.sharedSpace = testkit.Value(albumsOf(h).ShareFolder(s.t.Context(), s.robin, "/Family", members)).SpaceName
 	for _, w := range s.withdrawals {
 		if !w.isOpenAt(h) {
 			s.t.Fatalf("the member has no access to %s", w.name)
@@ -201,7 +201,7 @@ func (s *adviceStory) memberFinds(name string) func(*adviceHouse) bool {
 func (s *adviceStory) addPhotoWithdrawal(files rewindFiles, name string) {
 	files.mustPut("/Family"+name, string(phonePhoto(1000+len(s.withdrawals))))
 	hide := func(h *adviceHouse) error {
-		return h.PhotoLibrary().SetVisibility(s.t.Context(), s.filesAt(h), []string{"/Family" + name}, photometa.Hidden)
+		return photoLibraryOf(h).SetVisibility(s.t.Context(), s.filesAt(h), []string{"/Family" + name}, photometa.Hidden)
 	}
 	s.withdrawals = append(s.withdrawals, &withdrawal{name: name, withdraw: hide, isOpenAt: s.memberFinds(name)})
 }
@@ -222,19 +222,19 @@ func (s *adviceStory) addLetterWithdrawal(files rewindFiles, name string) {
 
 func (s *adviceStory) addCalendarWithdrawal(first *adviceHouse, title string) {
 	ctx := s.t.Context()
-	name := testkit.Value(first.Organizer().AddCollection(ctx, s.filesAt(first), organizer.KindCalendar, title, "", "")).Name
+	name := testkit.Value(organizerOf(first).AddCollection(ctx, s.filesAt(first), organizer.KindCalendar, title, "", "")).Name
 	load := func(h *adviceHouse) organizer.Collection {
-		return testkit.Value(h.Organizer().Collection(ctx, s.filesAt(h), organizer.KindCalendar, name))
+		return testkit.Value(organizerOf(h).Collection(ctx, s.filesAt(h), organizer.KindCalendar, name))
 	}
 	grant := func(h *adviceHouse, access organizer.Access) error {
-		return h.Organizer().SetAccess(ctx, load(h), map[ident.AccountID]organizer.Access{s.bert: access})
+		return organizerOf(h).SetAccess(ctx, load(h), map[ident.AccountID]organizer.Access{s.bert: access})
 	}
 	must(s.t, grant(first, organizer.AccessEdit))
 	s.withdrawals = append(s.withdrawals, &withdrawal{
 		name:     title,
 		withdraw: func(h *adviceHouse) error { return grant(h, organizer.AccessView) },
 		isOpenAt: func(h *adviceHouse) bool {
-			return slices.ContainsFunc(testkit.Value(h.Organizer().Members(load(h))), func(m organizer.Member) bool {
+			return slices.ContainsFunc(testkit.Value(organizerOf(h).Members(load(h))), func(m organizer.Member) bool {
 				return m.ID == s.bert && m.Access == organizer.AccessEdit
 			})
 		},

@@ -24,7 +24,7 @@ type followedAlbum struct {
 }
 
 func newFollowedAlbum(t *testing.T, b *appliancetest.Box, login string, paths ...string) followedAlbum {
-	created := testkit.Value(b.Albums().CreateAlbum(t.Context(), mustAccountID(t, b, login), album.CreateOptions{Title: "Summer"}))
+	created := testkit.Value(albumsOf(b).CreateAlbum(t.Context(), mustAccountID(t, b, login), album.CreateOptions{Title: "Summer"}))
 	a := followedAlbum{t, login, created.SpaceName}
 	for _, p := range paths {
 		a.add(b, p)

@@ -34,7 +34,7 @@ type albumEnv struct {
 func withAlbumEnv(t *testing.T, fn func(*testing.T, albumEnv)) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC))) // a link can expire only if the clock is set
-		w := appliancetest.New(t, appliancetest.Config{EnableWebUI: true})
+		w := newSimulation(t, appliancetest.Config{EnableWebUI: true})
 		box := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
 		box.CreateCircle("Henhouse", "ada")
 		box.AddAccount("bert")
@@ -217,7 +217,7 @@ func TestPartner_IsToldOfANewLibrary(t *testing.T) {
 
 func TestAlbums_ListOmitsSharedFolders(t *testing.T) {
 	withAlbumEnv(t, func(t *testing.T, e albumEnv) {
-		_, err := e.box.Albums().CreateAlbum(t.Context(), mustAccountID(t, e.box, "ada"), album.CreateOptions{Title: "Recipes", IsSharedFolder: true})
+		_, err := albumsOf(e.box).CreateAlbum(t.Context(), mustAccountID(t, e.box, "ada"), album.CreateOptions{Title: "Recipes", IsSharedFolder: true})
 		must(t, err)
 		e.ada.Get("/albums").WantNo("Recipes")
 		e.ada.Get("/shared").WantText("Recipes")

@@ -42,7 +42,7 @@ func TestAlert_ReportsLostHouseAndRecoveryOnce(t *testing.T) {
 		c.mustHaveEmails("bert", "Oak Street", "Problem behoben.")
 		c.mustHaveEmails("zoe") // her files were never at risk
 		t.Log(c.emailsTo("ada")[1].Text)
-		if got := hill.AlertNotifier().ResolvedNotices(c.accountIDs["carl"], nil); len(got) != 1 || !strings.Contains(got[0].Text, "Oak Street has been offline") {
+		if got := hill.Core().Alerts.ResolvedNotices(c.accountIDs["carl"], nil); len(got) != 1 || !strings.Contains(got[0].Text, "Oak Street has been offline") {
 			t.Errorf("the apps are told %+v", got)
 		}
 	})

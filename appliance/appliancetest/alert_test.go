@@ -62,7 +62,7 @@ type alertEnv struct {
 func newAlertEnv(t *testing.T, keepers ...string) *alertEnv {
 	time.Sleep(30 * 365 * 24 * time.Hour) // advance to a date that boxes accept as plausible
 	c := &alertEnv{accountIDs: map[string]ident.AccountID{}}
-	c.Env = appliancetest.New(t, appliancetest.Config{SendMail: c.send, AlertHour: alertHour})
+	c.Env = newSimulation(t, appliancetest.Config{SendMail: c.send, AlertHour: alertHour})
 	oak := c.StartBox("oak", "Oak Street", c.Net.AddMachine())
 	oak.CreateCircle("Henhouse", "ada")
 	for i, keeper := range keepers {
@@ -74,18 +74,18 @@ func newAlertEnv(t *testing.T, keepers ...string) *alertEnv {
 	for _, login := range append(keepers, "ada", "zoe") {
 		acc, err := oak.Circle().Account(login)
 		if c.accountIDs[login] = acc.ID; err == nil && login == "ada" {
-			err = oak.AlertNotifier().SetMailServer(t.Context(), acc.ID, server)
+			err = oak.Core().Alerts.SetMailServer(t.Context(), acc.ID, server)
 		}
 		ctx := t.Context()
 		if login == "bert" {
 			ctx = i18n.NewContext(ctx, i18n.ForLanguage("de"))
 		}
-		if err != nil || oak.AlertNotifier().SetEmailAddress(ctx, acc.ID, login+"@example.org") != nil {
+		if err != nil || oak.Core().Alerts.SetEmailAddress(ctx, acc.ID, login+"@example.org") != nil {
 			t.Fatalf("%s: %v", login, err)
 		}
 	}
 	c.WaitUntil("all boxes can send", time.Minute, func() bool {
-		return !slices.ContainsFunc(c.Boxes(), func(b *appliancetest.Box) bool { p, _ := b.AlertNotifier().MailSettings(); return p.Host == "" })
+		return !slices.ContainsFunc(c.Boxes(), func(b *appliancetest.Box) bool { p, _ := b.Core().Alerts.MailSettings(); return p.Host == "" })
 	})
 	return c
 }
@@ -111,7 +111,7 @@ func TestAlert_LeaderlessHouseEmailsKeeperOnce(t *testing.T) {
 		c.setDown(true)
 		mill.Destroy()
 		c.WaitUntil("the page tells of mail that is not sent", 5*alertHour, func() bool {
-			return oak.AlertNotifier().DeliveryFailure(c.accountIDs["ada"]) == errMailServerDown
+			return oak.Core().Alerts.DeliveryFailure(c.accountIDs["ada"]) == errMailServerDown
 		})
 		c.setDown(false)
 		sleepAlertHours(1)
@@ -128,7 +128,7 @@ func TestAlert_LeaderlessHouseEmailsKeeperOnce(t *testing.T) {
 		c.WaitForReplication(2, 5*time.Minute)
 		sleepAlertHours(2)
 		c.mustHaveEmails("ada", "Mill Lane isn’t responding", "Problem resolved.")
-		if sendErr := oak.AlertNotifier().DeliveryFailure(c.accountIDs["ada"]); sendErr != (mail.Failure{}) {
+		if sendErr := oak.Core().Alerts.DeliveryFailure(c.accountIDs["ada"]); sendErr != (mail.Failure{}) {
 			t.Errorf("the page still says: %v", sendErr)
 		}
 	})
@@ -139,14 +139,14 @@ func TestAlert_EmailsManagerOfServiceThatIsDown(t *testing.T) {
 		c := newAlertEnv(t)
 		oak, zoe := c.Boxes()[0], c.accountIDs["zoe"]
 		c.WaitSettled()
-		_, err := oak.Services().Create(t.Context(), zoe, "wiki", service.Change{})
+		_, err := servicesOf(oak).Create(t.Context(), zoe, "wiki", service.Change{})
 		must(t, err)
 		sleepAlertHours(2)
 		c.mustHaveEmails("zoe") // the service uses only the login
-		_, _, err = oak.Services().AddRunner(t.Context(), zoe, "wiki", "attic")
+		_, _, err = servicesOf(oak).AddRunner(t.Context(), zoe, "wiki", "attic")
 		must(t, err)
 		sleepAlertHours(2)
-		must(t, oak.Services().Remove(t.Context(), zoe, "wiki"))
+		must(t, servicesOf(oak).Remove(t.Context(), zoe, "wiki"))
 		sleepAlertHours(1)
 		c.mustHaveEmails("zoe", "“wiki” isn’t responding", "Problem resolved.")
 	})

@@ -4,7 +4,7 @@
 // Tests must use it inside a testing/synctest bubble:
 //
 //	synctest.Test(t, func(t *testing.T) {
-//		env := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 25 * time.Millisecond}})
+//		env := appliancetest.New(t, appliancetest.Config{Features: testFeatures})
 //		oak := env.StartBox("oak", "Oak Street", env.Net.AddMachine())
 //		oak.CreateCircle("Henhouse", "ada")
 //		mill := env.StartBox("mill", "Mill Lane", env.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
@@ -34,8 +34,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redhen/appliance"
 	"redhen/appliance/account"
+	"redhen/appliance/boot"
+	"redhen/appliance/core"
 	"redhen/appliance/health/alert"
 	"redhen/appliance/system/update"
 	"redhen/board/disk/fscrypt"
@@ -49,6 +50,10 @@ import (
 
 // Config configures the network and the boxes of an Env.
 type Config struct {
+	// Features returns the features of a box at every start. It is required. A test program links only
+	// the features that it names here, so changes to other features do not rerun it.
+	Features func(*Box) core.FeatureList
+
 	NetworkConfig      p2ptest.Config // behavior of the simulated network
 	SecondVoterDelay   time.Duration  // passed to each Raft node; see [raftnode.Config]; 0 means 5 seconds
 	EvictionNoticeHour time.Duration  // passed to each Raft node; see [raftnode.Config]
@@ -57,11 +62,11 @@ type Config struct {
 	AlertHour          time.Duration  // passed to each box's alerter; see [alert.Config]
 
 	// Encryption gives the boxes a simulated file system that can encrypt, and runs them under
-	// [appliance.Serve]. Such a box restarts by itself, and may be locked when Start returns.
+	// [boot.Serve]. Such a box restarts by itself, and may be locked when Start returns.
 	// [Env.WaitUntil] and [Box.IsOpen] update its Box.Appliance.
 	Encryption bool
 
-	ModifyConfig func(*Box, *appliance.Config) // optional; adjusts a box's configuration at every start
+	ModifyConfig func(*Box, *core.Config) // optional; adjusts a box's configuration at every start
 }
 
 // Env is a test environment: a simulated network and the boxes on it.
@@ -105,18 +110,18 @@ func (e *Env) Boxes() []*Box { return e.boxes }
 // Box is one box in an Env. Its settings, log and state directory persist when it is stopped and
 // restarted.
 type Box struct {
-	Name, HouseName      string
-	KeeperLogin          string // set once the box is in a circle
-	Machine              *p2ptest.Machine
-	Log                  *LogBuffer // everything logged since the first start
-	StateDir             string
-	BootDir              string                // stands in for the SD card's boot partition; "" means none
-	FreeSpace            func() (int64, error) // see [appliance.Config]; takes effect at the next start
-	RouterNumber         atomic.Int32          // determines the hardware address of the router
-	*appliance.Appliance                       // nil while the box is stopped
+	Name, HouseName string
+	KeeperLogin     string // set once the box is in a circle
+	Machine         *p2ptest.Machine
+	Log             *LogBuffer // everything logged since the first start
+	StateDir        string
+	BootDir         string                // stands in for the SD card's boot partition; "" means none
+	FreeSpace       func() (int64, error) // see [core.Config]; takes effect at the next start
+	RouterNumber    atomic.Int32          // determines the hardware address of the router
+	*boot.Appliance                       // nil while the box is stopped
 
 	env            *Env
-	running        atomic.Pointer[appliance.Appliance] // used with Config.Encryption
+	running        atomic.Pointer[boot.Appliance] // used with Config.Encryption
 	isLocked       atomic.Bool
 	shutdown       func() // nil while the box is stopped
 	webListener    *pipeListener
@@ -145,7 +150,7 @@ func (e *Env) AddStoppedBox(name, house string, machine *p2ptest.Machine) *Box {
 func (b *Box) ID() ident.BoxID { return b.BoxInfo().ID }
 
 // logReplayTimeout copies the time for which the frontends of a starting box hold back requests
-// while it applies its Raft log (appliance/httpserver.go).
+// while it applies its Raft log (appliance/boot/httpserver.go).
 const logReplayTimeout = 10 * time.Second
 
 // Start reconnects the box's machine to the network and starts the box from the state on its disk.
@@ -153,7 +158,7 @@ func (b *Box) Start() {
 	b.env.T.Helper()
 	b.Machine.SetUnplugged(false)
 	b.webListener, b.socketListener = newPipeListener(), newPipeListener()
-	cfg := appliance.Config{
+	cfg := core.Config{
 		HTTPAddr: map[bool]string{true: "localhost:80"}[b.env.cfg.EnableWebUI], ListenHTTP: func(_, _ string) (net.Listener, error) { return b.webListener, nil },
 		StateDir: b.StateDir, BootDir: b.BootDir, SecondVoterDelay: b.env.cfg.SecondVoterDelay, OverrideP2PConfig: b.Machine.HostConfig, SendMail: b.env.cfg.SendMail, AlertHour: b.env.cfg.AlertHour,
 		FreeSpace: b.FreeSpace, EvictionNoticeHour: b.env.cfg.EvictionNoticeHour, FallbackIssuer: OIDCIssuer,
@@ -171,15 +176,16 @@ func (b *Box) Start() {
 	if b.env.cfg.ModifyConfig != nil {
 		b.env.cfg.ModifyConfig(b, &cfg)
 	}
+	withFeatures := boot.Config{Config: cfg, Features: b.env.cfg.Features(b)}
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	replayCtx, endReplay := context.WithTimeout(ctx, logReplayTimeout)
 	b.logReplayed = replayCtx.Done()
 	if b.env.cfg.Encryption {
 		endReplay() // a locked box has no log yet
-		b.serve(ctx, cfg, done)
+		b.serve(ctx, withFeatures, done)
 	} else {
-		a, err := appliance.Open(cfg)
+		a, err := boot.Open(withFeatures)
 		if err != nil {
 			endReplay()
 			b.env.T.Fatalf("open %s: %v", b.Name, err)

@@ -31,7 +31,7 @@ type threeHouseEnv struct {
 func withThreeHouses(t *testing.T, fn func(t *testing.T, c threeHouseEnv)) {
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
-		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
+		w := newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
 		c := threeHouseEnv{Env: w, millRouter: w.Net.AddRouter(p2ptest.PortRestricted), hillRouter: w.Net.AddRouter(p2ptest.PortRestricted)}
 		c.oak = w.StartBox("oak", "Oak Street", w.Net.AddMachine())
 		c.oak.CreateCircle("Henhouse", "ada")

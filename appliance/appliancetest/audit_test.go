@@ -30,7 +30,7 @@ func withAuditedBox(t *testing.T, cfg appliancetest.Config, fn func(t *testing.T
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(30 * 365 * 24 * time.Hour) // advance to a date that boxes accept as plausible
 		cfg.EnableWebUI = true
-		env := appliancetest.New(t, cfg)
+		env := newSimulation(t, cfg)
 		b := env.StartBox("oak", "Oak Street", env.Net.AddMachine())
 		b.CreateCircle("Henhouse", "ada")
 		b.AddAccount("ben")
@@ -203,8 +203,8 @@ func TestAudit_DeliversAfterAnOutage(t *testing.T) {
 		hill.Join(oak, "carl")
 		env.WaitForReplication(3, 5*time.Minute)
 		ben := newDataUser(t, oak, "ben").id
-		must(t, oak.AlertNotifier().SetMailServer(t.Context(), newDataUser(t, oak, "ada").id, mail.Server{Host: "smtp.example.org", FromAddress: "box@example.org"}))
-		must(t, oak.AlertNotifier().SetEmailAddress(t.Context(), ben, "ben@example.org"))
+		must(t, oak.Core().Alerts.SetMailServer(t.Context(), newDataUser(t, oak, "ada").id, mail.Server{Host: "smtp.example.org", FromAddress: "box@example.org"}))
+		must(t, oak.Core().Alerts.SetEmailAddress(t.Context(), ben, "ben@example.org"))
 		oak.MustWrite("ben", "/a.txt", []byte("a"))
 		env.WaitSettled()
 		mill.Stop()

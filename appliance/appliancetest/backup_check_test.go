@@ -21,7 +21,7 @@ func TestBackupCheck_RunsAtTheBoxThatHasTheDirectory(t *testing.T) {
 		}
 		mill.MustWrite("anna", "/photo", oneChunkFile())
 		addBackupDirectory(t, mill)
-		v.WaitUntil("oak can read the target", 5*time.Minute, func() bool { return len(oak.Backups().Targets()) == 1 })
+		v.WaitUntil("oak can read the target", 5*time.Minute, func() bool { return len(backupsOf(oak).Targets()) == 1 })
 		_, err := check()
 		wantRefusalCode(t, err, "backup-nothing-to-check")
 
@@ -44,7 +44,7 @@ func TestBackup_RestoredTwinLeavesTheDirectoryToItsOriginal(t *testing.T) {
 		mill.Stop()
 		twin := restoreOntoNewBox(t, w, "twin", dir, asKeeper("anna"))
 		w.WaitUntil("the twin has the directory", time.Minute, func() bool {
-			targets := twin.Backups().Targets()
+			targets := backupsOf(twin).Targets()
 			return len(targets) == 1 && targets[0].Box == twin.ID() && !targets[0].History.LastBackup.IsZero()
 		})
 		time.Sleep(time.Second)

@@ -378,7 +378,7 @@ func TestBackupDamage_FetchNamesLostFilesOrTakesThemFromAnotherTarget(t *testing
 	withDamageEnv(t, func(e damageEnv) {
 		second := damageEnv{t: e.t, dir: addBackupDirectory(e.t, e.mill)}
 		second.dir.code = e.dir.code
-		must(e.t, e.mill.Backups().Run(e.t.Context(), second.dir.path))
+		must(e.t, backupsOf(e.mill).Run(e.t.Context(), second.dir.path))
 		day := time.Now()
 		fetch := func() (f backupapi.BackupFetch) {
 			e.mill.LoggedInBrowser("robin").PostForm("/backups/fetch", "day", day.Local().Format("2.1.2006"))
@@ -409,7 +409,7 @@ func TestBackupDamage_FetchNamesLostFilesOrTakesThemFromAnotherTarget(t *testing
 func TestBackupDamage_FetchSkipsTheBackupsMadeAfterTheRestore(t *testing.T) {
 	withDamageEnv(t, func(e damageEnv) {
 		other := addBackupDirectory(e.t, e.mill)
-		must(e.t, e.mill.Backups().Run(e.t.Context(), other.path))
+		must(e.t, backupsOf(e.mill).Run(e.t.Context(), other.path))
 		destroyAll(e.w)
 		shared, lostNote := e.sharedPiece()
 		e.lose(shared)
@@ -418,7 +418,7 @@ func TestBackupDamage_FetchSkipsTheBackupsMadeAfterTheRestore(t *testing.T) {
 		b.Start()
 		b.WaitSettled()
 		time.Sleep(time.Minute)
-		testkit.Value(b.Backups().Add(e.t.Context(), backup.Target{Kind: backup.Directory, Path: other.path}))
+		testkit.Value(backupsOf(b).Add(e.t.Context(), backup.Target{Kind: backup.Directory, Path: other.path}))
 		b.LoggedInBrowser("anna").Get("/backups").WantText("@backup.state.last").WantNo("@backup.state.never")
 		mustRunBackup(e.t, b)
 		fetch := func(fields ...string) (f backupapi.BackupFetch) {
@@ -450,17 +450,17 @@ func TestBackupDamage_RestoredBoxChecksItsBackupAndAFetchRepairsTheOriginal(t *t
 		started := time.Now()
 		b.Start()
 		e.w.WaitUntil("the backup counts as damaged before any check", time.Minute, func() bool {
-			targets := b.Backups().Targets()
+			targets := backupsOf(b).Targets()
 			return len(targets) == 1 && targets[0].History.IsDamageLeft && targets[0].History.Check.EndedAt.Before(started)
 		})
 		e.w.WaitUntil("the damaged backup is checked", 15*time.Minute, func() bool {
-			targets := b.Backups().Targets()
+			targets := backupsOf(b).Targets()
 			return len(targets) == 1 && !targets[0].History.Check.EndedAt.Before(started) && targets[0].History.LostFiles > 0
 		})
 		anna := b.LoggedInBrowser("anna")
 		anna.Get("/circle/log").WantNo("@diary.backup-removed")
 
-		testkit.Value(b.Backups().Add(e.t.Context(), backup.Target{Kind: backup.Directory, Path: other.path}))
+		testkit.Value(backupsOf(b).Add(e.t.Context(), backup.Target{Kind: backup.Directory, Path: other.path}))
 		form := anna.Get("/").WantText("@rebuild.review.targets").Click("@rebuild.review.fetch.button")
 		form.WantText("@fetch.repairs").WantHTML(`name="before-restore" value="yes" checked`)
 		form.Submit("@fetch.button", "before-restore", "yes", "folder", "/photo")
@@ -479,9 +479,9 @@ func TestBackupDamage_RestorePageUsesAFolderAndAPartner(t *testing.T) {
 			mustRunBackup(e.t, e.mill)
 			time.Sleep(time.Second)
 			e.writeNote(1, 101)
-			for _, target := range e.mill.Backups().Targets() {
+			for _, target := range backupsOf(e.mill).Targets() {
 				if target.Kind == newer {
-					must(e.t, e.mill.Backups().Run(e.t.Context(), target.ID))
+					must(e.t, backupsOf(e.mill).Run(e.t.Context(), target.ID))
 				}
 			}
 			e.mill.Destroy()
@@ -500,7 +500,7 @@ func TestBackupDamage_RestorePageUsesAFolderAndAPartner(t *testing.T) {
 			b.MustHaveFile("robin", "/note1", e.notes["/note1"])
 			time.Sleep(time.Minute)
 			mustRunBackup(e.t, b)
-			for _, r := range b.Backups().Report(i18n.English()) {
+			for _, r := range backupsOf(b).Report(i18n.English()) {
 				if !r.RolledBackAt.IsZero() {
 					e.t.Errorf("with a newer %s: %s", newer, r.Description)
 				}

@@ -26,7 +26,7 @@ func TestKinds_ExtractedFromBackup(t *testing.T) {
 	withDatedCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		t, sam := v.t, newSampleOwner(v.t, boxes[0], "sam").createSamples()
 		dir := addBackupDirectory(t, boxes[0])
-		must(t, boxes[0].Backups().Run(t.Context(), dir.path))
+		must(t, backupsOf(boxes[0]).Run(t.Context(), dir.path))
 		source, err := store.OpenReadOnly(dir.path)
 		must(t, err)
 		list, err := dir.snapshots()
@@ -79,7 +79,7 @@ func TestBackupFetch_CopiesOnlyTheUsersOwnFolder(t *testing.T) {
 		mill.MustWrite("sam", "/Documents/Tax <2025>/return", old)
 		mill.MustWrite("sam", "/Documents/Tax <2025>/lost", lost)
 		mill.MustWrite("anna", "/diary", []byte("private"))
-		summer, err := mill.Albums().CreateAlbum(ctx, files.Account(), album.CreateOptions{Title: "Summer"})
+		summer, err := albumsOf(mill).CreateAlbum(ctx, files.Account(), album.CreateOptions{Title: "Summer"})
 		must(t, err)
 		photos, err := mill.Space(ctx, files.Account(), summer.SpaceName)
 		must(t, err)

@@ -41,7 +41,7 @@ func pairOnPages(joiner, inviter *appliancetest.Browser, mutual string) (atJoine
 // backUpOnPages presses the button of the box's first target, and returns the result.
 func backUpOnPages(w *appliancetest.Env, br *appliancetest.Browser) (result status.BackupResult) {
 	w.T.Helper()
-	backups, began := br.TargetBox.Backups(), time.Now()
+	backups, began := backupsOf(br.TargetBox), time.Now()
 	br.PostForm("/backups/run", "target", backups.Targets()[0].ID).WantText("@backups.run.done")
 	w.WaitUntil("the backup of "+br.Login+" is checked", 10*time.Minute, func() bool {
 		result = backups.Targets()[0].History.BackupResult
@@ -54,7 +54,7 @@ func TestBackupPartner_CircleReturnsAfterAFireThroughThePages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(30 * 365 * 24 * time.Hour) // share links need a date that boxes accept
 		// With Encryption, the blank box restarts by itself.
-		w := appliancetest.New(t, appliancetest.Config{EnableWebUI: true, Encryption: true, NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
+		w := newSimulation(t, appliancetest.Config{EnableWebUI: true, Encryption: true, NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
 		w.Net.StartMainlineDHT(t, 100, 10)
 		bensRouter := w.Net.AddRouter(p2ptest.PortRestricted)
 		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
@@ -100,16 +100,16 @@ func TestBackupPartner_CircleReturnsAfterAFireThroughThePages(t *testing.T) {
 		anna = blank.LoggedInBrowser("anna")
 		anna.Get("/").WantText("@rebuild.review")
 		anna.Get("/backups").WantText("@backup.state.last").WantNo("@backups.stored.usage", "@backup.state.never")
-		if next := backUpOnPages(w, anna); next.UploadedBytes > first.UploadedBytes/10 || oak.Partners().Stored()[0].Usage.Snapshots < 2 {
-			t.Errorf("the backups have uploaded %d and %d bytes, and Ben stores %+v", first.UploadedBytes, next.UploadedBytes, oak.Partners().Stored())
+		if next := backUpOnPages(w, anna); next.UploadedBytes > first.UploadedBytes/10 || partnersOf(oak).Stored()[0].Usage.Snapshots < 2 {
+			t.Errorf("the backups have uploaded %d and %d bytes, and Ben stores %+v", first.UploadedBytes, next.UploadedBytes, partnersOf(oak).Stored())
 		}
 
-		ben.PostForm("/backups/run", "target", oak.Backups().Targets()[0].ID)
-		if c, err := blank.Partners().Dial(t.Context(), "Ben", oldKey); err == nil {
+		ben.PostForm("/backups/run", "target", backupsOf(oak).Targets()[0].ID)
+		if c, err := partnersOf(blank).Dial(t.Context(), "Ben", oldKey); err == nil {
 			c.Close()
 			t.Error("the old sending key still works")
 		}
-		w.WaitUntil("Ben's attempt ends", 10*time.Minute, func() bool { return !oak.Backups().Report(i18n.English())[0].IsRunning })
+		w.WaitUntil("Ben's attempt ends", 10*time.Minute, func() bool { return !backupsOf(oak).Report(i18n.English())[0].IsRunning })
 		lost := ben.Get("/backups").WantText("@backup-partner.replaced").WantNo("@backup.state.checked")
 		confirmAs(ben, lost.Submit("@backups.remove"), "@backups.remove")
 		pairOnPages(ben, anna, "")
@@ -135,16 +135,16 @@ func TestBackupPartner_OutlastsHandoverSplitAndMerge(t *testing.T) {
 		shared := partnerRemote(t, oak)
 		wantBensBackups := func(event string) {
 			t.Helper()
-			before := len(testkit.Value(ben.Backups().Snapshots(t.Context(), ben.Backups().Targets()[0].ID)))
-			if b := mustRunBackup(t, ben); b.DamagedObjects > 0 || before == 0 || oak.Partners().Stored()[0].Usage.Snapshots <= before {
-				t.Errorf("after the %s, Ben has %+v, and oak stores %+v", event, b, oak.Partners().Stored())
+			before := len(testkit.Value(backupsOf(ben).Snapshots(t.Context(), backupsOf(ben).Targets()[0].ID)))
+			if b := mustRunBackup(t, ben); b.DamagedObjects > 0 || before == 0 || partnersOf(oak).Stored()[0].Usage.Snapshots <= before {
+				t.Errorf("after the %s, Ben has %+v, and oak stores %+v", event, b, partnersOf(oak).Stored())
 			}
 		}
 
 		oak.AddAccount("zoe")
 		zoe := mustAccountID(t, oak, "zoe")
-		testkit.Value(oak.HandoverManager().OfferBox(t.Context(), mustAccountID(t, oak, "bela"), oak.ID(), zoe, appliancetest.PasswordFor("bela")))
-		testkit.Value(oak.HandoverManager().Sign(t.Context(), zoe, testkit.Value(oak.HandoverManager().State()).PendingTransfers[0].ID, appliancetest.PasswordFor("zoe")))
+		testkit.Value(handoverManagerOf(oak).OfferBox(t.Context(), mustAccountID(t, oak, "bela"), oak.ID(), zoe, appliancetest.PasswordFor("bela")))
+		testkit.Value(handoverManagerOf(oak).Sign(t.Context(), zoe, testkit.Value(handoverManagerOf(oak).State()).PendingTransfers[0].ID, appliancetest.PasswordFor("zoe")))
 		v.WaitForReplication(2, 3*time.Minute)
 		oak.KeeperLogin = "zoe"
 		keeper := oak.LoggedInBrowser("zoe")
@@ -155,15 +155,15 @@ func TestBackupPartner_OutlastsHandoverSplitAndMerge(t *testing.T) {
 		keeper.PostWithPassword("/circle/part", "zoe", "box", string(oak.ID()), "anyway", "yes")
 		keeper.WaitForText("/box/out", "@out.own")
 		keeper.PostWithPassword("/box/out/own", "zoe", "circle", "Ducks").WantText("@own.done|circle=Ducks")
-		v.WaitUntil("the backup code is replaced", 30*time.Minute, func() bool { return mill.Backups().CodeState() == status.BackupCodeReplaced })
-		if mustRunBackup(t, mill); bytes.Equal(partnerRemote(t, mill).Seed, shared.Seed) || len(oak.Backups().Targets()) > 0 {
+		v.WaitUntil("the backup code is replaced", 30*time.Minute, func() bool { return backupsOf(mill).CodeState() == status.BackupCodeReplaced })
+		if mustRunBackup(t, mill); bytes.Equal(partnerRemote(t, mill).Seed, shared.Seed) || len(backupsOf(oak).Targets()) > 0 {
 			t.Error("the box that has split off can still reach the old circle's backup")
 		}
 		wantBensBackups("split")
 
 		requestMerge(v.Env, oak, mill, mill.CreateTicket(), "yes")
 		restartIntoMergedCircle(v.Env, oak, mill)
-		v.WaitUntil("oak knows the target", 3*time.Minute, func() bool { return len(oak.Backups().Targets()) == 1 })
+		v.WaitUntil("oak knows the target", 3*time.Minute, func() bool { return len(backupsOf(oak).Targets()) == 1 })
 		mustRunBackup(t, oak)
 		wantBensBackups("merge")
 	})
@@ -171,7 +171,7 @@ func TestBackupPartner_OutlastsHandoverSplitAndMerge(t *testing.T) {
 
 func TestBackupPartner_StoringBoxEncryptsAndLocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{EnableWebUI: true, Encryption: true})
+		w := newSimulation(t, appliancetest.Config{EnableWebUI: true, Encryption: true})
 		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
 		oak := startBoxWithCircle(w, "oak", "Oak Street", "Ducks", "ben", w.Net.AddMachine())
 		pairAsPartners(t, w, mill, oak, false)
@@ -191,8 +191,8 @@ func TestBackupPartner_StoringBoxEncryptsAndLocks(t *testing.T) {
 		}
 		elm.Start()
 		oak.WaitOpen()
-		if b := mustRunBackup(t, mill); b.DamagedObjects > 0 || oak.Partners().Stored()[0].Usage.Snapshots < 2 {
-			t.Errorf("Anna has %+v, and Ben stores %+v", b, oak.Partners().Stored())
+		if b := mustRunBackup(t, mill); b.DamagedObjects > 0 || partnersOf(oak).Stored()[0].Usage.Snapshots < 2 {
+			t.Errorf("Anna has %+v, and Ben stores %+v", b, partnersOf(oak).Stored())
 		}
 	})
 }

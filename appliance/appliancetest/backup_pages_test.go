@@ -11,7 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/backups/usb/usbtest"
 	"redhen/appliance/frontend/page/pagetest"
@@ -24,11 +23,11 @@ import (
 // withBackupPages runs fn with a box whose keeper Anna is logged in.
 func withBackupPages(t *testing.T, disks *usbtest.Hardware, fn func(w *appliancetest.Env, mill *appliancetest.Box, anna *appliancetest.Browser)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{EnableWebUI: true, ModifyConfig: func(b *appliancetest.Box, cfg *appliance.Config) {
-			if disks != nil {
-				cfg.USBHardware = disks
-			}
-		}})
+		cfg := appliancetest.Config{EnableWebUI: true}
+		if disks != nil {
+			cfg.Features = featuresWithUSB(disks)
+		}
+		w := newSimulation(t, cfg)
 		mill := w.StartBox("mill", "Mill Lane", w.Net.AddMachine())
 		mill.CreateCircle("Henhouse", "anna")
 		fn(w, mill, mill.LoggedInBrowser("anna"))
@@ -77,7 +76,7 @@ func TestBackupPages_FolderAndCode(t *testing.T) {
 		time.Sleep(time.Minute)
 		pressed := time.Now()
 		anna.Get("/backups").WantText("@backup.state.same-disk").Submit("@backups.check").WantText("@backups.check.done")
-		w.WaitUntil("the check has ended", time.Minute, func() bool { return !mill.Backups().Report(nil)[0].LastFullCheck.Before(pressed) })
+		w.WaitUntil("the check has ended", time.Minute, func() bool { return !backupsOf(mill).Report(nil)[0].LastFullCheck.Before(pressed) })
 		anna.WaitForText("/backups", "@backups.check.passed")
 		backupDirectory{t, dir, code}.wantFiles(photo)
 

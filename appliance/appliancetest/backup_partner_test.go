@@ -30,30 +30,30 @@ import (
 
 func waitForPartnerStage(w *appliancetest.Env, b *appliancetest.Box, id string, want partner.Stage) {
 	w.WaitUntil("the pairing is "+string(want), 3*time.Minute, func() bool {
-		p, _ := b.Partners().Pairing(id)
+		p, _ := partnersOf(b).Pairing(id)
 		return p.Stage == want
 	})
 }
 
 // pairAsPartners makes the inviter store for the joiner, and the other way round if isMutual.
 func pairAsPartners(t *testing.T, w *appliancetest.Env, joiner, inviter *appliancetest.Box, isMutual bool) {
-	offer := testkit.Value(inviter.Partners().Offer(t.Context(), partner.Offer{QuotaBytes: 50e6, WantsRoom: isMutual}))
-	id := testkit.Value(joiner.Partners().Join(offer.Link(), partner.JoinOptions{}))
+	offer := testkit.Value(partnersOf(inviter).Offer(t.Context(), partner.Offer{QuotaBytes: 50e6, WantsRoom: isMutual}))
+	id := testkit.Value(partnersOf(joiner).Join(offer.Link(), partner.JoinOptions{}))
 	waitForPartnerStage(w, joiner, id, partner.StageComparing)
-	must(t, joiner.Partners().Approve(id, 50e6))
-	must(t, inviter.Partners().Approve(id, 0))
+	must(t, partnersOf(joiner).Approve(id, 50e6))
+	must(t, partnersOf(inviter).Approve(id, 0))
 	waitForPartnerStage(w, joiner, id, partner.StageDone)
 	waitForPartnerStage(w, inviter, id, partner.StageDone)
 }
 
 func partnerRemote(t *testing.T, b *appliancetest.Box) (r partner.Remote) {
-	must(t, json.Unmarshal(b.Backups().Targets()[0].Partner, &r))
+	must(t, json.Unmarshal(backupsOf(b).Targets()[0].Partner, &r))
 	return r
 }
 
 func TestBackupPartner_CirclesBehindNATSwapWhatTheyCannotRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
+		w := newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
 		w.Net.StartMainlineDHT(t, 100, 10)
 		ra, rb := w.Net.AddRouter(p2ptest.PortRestricted), w.Net.AddRouter(p2ptest.PortRestricted)
 		oak, mill := w.StartBox("oak", "Planted Street", ra.AddMachine()), w.StartBox("mill", "Mill Lane", rb.AddMachine())
@@ -71,11 +71,11 @@ func TestBackupPartner_CirclesBehindNATSwapWhatTheyCannotRead(t *testing.T) {
 		if b := mustRunBackup(t, oak); b.Name != "The person bert" || b.LastCheck.IsZero() || b.ErrorCode != "" {
 			t.Errorf("the backup is %+v", b)
 		}
-		if stored := mill.Partners().Stored(); stored[0].Name != "The person ada" || stored[0].Usage.Snapshots != 1 || stored[0].Usage.Bytes < int64(len(text)) {
+		if stored := partnersOf(mill).Stored(); stored[0].Name != "The person ada" || stored[0].Usage.Snapshots != 1 || stored[0].Usage.Bytes < int64(len(text)) {
 			t.Errorf("mill stores %+v", stored)
 		}
 
-		sum, code, circleID := sha256.Sum256(text), testkit.Value(oak.Backups().Code("")), oak.Circle().Roster().Circle()
+		sum, code, circleID := sha256.Sum256(text), testkit.Value(backupsOf(oak).Code("")), oak.Circle().Roster().Circle()
 		secrets := []string{"planted", "Planted", string(sum[:]), hex.EncodeToString(sum[:8]), string(code), string(circleID), string(oak.ID()), string(oak.ID().PublicKey())}
 		must(t, filepath.WalkDir(mill.StateDir, func(path string, e fs.DirEntry, _ error) error {
 			content, _ := os.ReadFile(path) // a directory has none
@@ -91,10 +91,10 @@ func TestBackupPartner_CirclesBehindNATSwapWhatTheyCannotRead(t *testing.T) {
 		// After a fire, a blank box reads the backup with the code alone.
 		oak.Destroy()
 		blank := w.StartBox("new", "New Street", w.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
-		help := testkit.Value(mill.Partners().OfferRestore(t.Context(), mill.Partners().Stored()[0].ID))
-		source := testkit.Value(blank.Partners().DialForRestore(t.Context(), help.Link(), false, func(p partner.Pairing) {
+		help := testkit.Value(partnersOf(mill).OfferRestore(t.Context(), partnersOf(mill).Stored()[0].ID))
+		source := testkit.Value(partnersOf(blank).DialForRestore(t.Context(), help.Link(), false, func(p partner.Pairing) {
 			if p.Stage == partner.StageApproved {
-				must(t, mill.Partners().Approve(p.ID, 0))
+				must(t, partnersOf(mill).Approve(p.ID, 0))
 			}
 		}))
 		if list, err := format.List(t.Context(), source, code); err != nil || list[0].Circle != circleID {
@@ -105,12 +105,12 @@ func TestBackupPartner_CirclesBehindNATSwapWhatTheyCannotRead(t *testing.T) {
 			t.Error("mill does not say that pruning is suspended")
 		}
 		blank.CreateCircle("Another", "cleo")
-		if time.Sleep(10 * time.Second); len(blank.Backups().Targets()) > 0 {
+		if time.Sleep(10 * time.Second); len(backupsOf(blank).Targets()) > 0 {
 			t.Error("a new circle has taken over the old one's backup")
 		}
 
 		mill.ResetAndRestart()
-		if _, err := os.Stat(filepath.Join(mill.StateDir, statedir.PartnerBackupsDir)); err == nil || len(mill.Partners().Stored()) > 0 {
+		if _, err := os.Stat(filepath.Join(mill.StateDir, statedir.PartnerBackupsDir)); err == nil || len(partnersOf(mill).Stored()) > 0 {
 			t.Error("the partner's backup outlives a reset")
 		}
 	})
@@ -121,7 +121,7 @@ func TestBackupPartner_GetsNoCircleProtocolAndOutlastsATheft(t *testing.T) {
 		ben := c.StartBox("ben", "Far Away", c.Net.AddMachine())
 		ben.CreateCircle("Coop", "ben")
 		pairAsPartners(t, c.Env, c.oak, ben, false)
-		c.WaitUntil("mill knows the target", time.Minute, func() bool { return len(c.mill.Backups().Targets()) == 1 })
+		c.WaitUntil("mill knows the target", time.Minute, func() bool { return len(backupsOf(c.mill).Targets()) == 1 })
 		mustRunBackup(t, c.mill)
 		stolen := partnerRemote(t, c.mill)
 
@@ -141,14 +141,14 @@ func TestBackupPartner_GetsNoCircleProtocolAndOutlastsATheft(t *testing.T) {
 		for _, keeper := range []string{c.oak.KeeperLogin, c.mill.KeeperLogin} {
 			testkit.Value(c.mill.Circle().DeclareStolen(t.Context(), "hill", "", keeper, appliancetest.PasswordFor(keeper)))
 		}
-		c.WaitUntil("the backup code is replaced", 30*time.Minute, func() bool { return c.mill.Backups().CodeState() == status.BackupCodeReplaced })
+		c.WaitUntil("the backup code is replaced", 30*time.Minute, func() bool { return backupsOf(c.mill).CodeState() == status.BackupCodeReplaced })
 		mustRunBackup(t, c.mill)
 		next := partnerRemote(t, c.mill)
 		// Each time the thief dials again, it counts as connected on its side until the refusal arrives.
 		thief.WaitFor(t, "the end of the thief's link", 10*time.Second, func() bool { return !thief.IsConnected(stolen.Store.Box) })
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 		defer cancel()
-		if _, err := c.mill.Partners().Dial(ctx, "Ben", stolen); err == nil || bytes.Equal(next.Seed, stolen.Seed) {
+		if _, err := partnersOf(c.mill).Dial(ctx, "Ben", stolen); err == nil || bytes.Equal(next.Seed, stolen.Seed) {
 			t.Fatal("the thief's key still works")
 		}
 		if mustRunBackup(t, c.oak); !bytes.Equal(partnerRemote(t, c.oak).Seed, next.Seed) {
@@ -159,10 +159,10 @@ func TestBackupPartner_GetsNoCircleProtocolAndOutlastsATheft(t *testing.T) {
 
 func TestBackupPartner_GiftPairsOnceItHasACircle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
+		w := newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
 		giver := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
 		giver.CreateCircle("Henhouse", "ada")
-		offer := testkit.Value(giver.Partners().Offer(t.Context(), partner.Offer{IsGift: true, WantsRoom: true, Name: "Gil"}))
+		offer := testkit.Value(partnersOf(giver).Offer(t.Context(), partner.Offer{IsGift: true, WantsRoom: true, Name: "Gil"}))
 		card := bootconfig.Settings{HouseName: "Gift House", BoxName: "gift", GiftHints: bootconfig.GiftHints{PartnerTicket: bootconfig.Secret(offer.Text())}}
 		gift := w.StartBoxFromSDCard(card, w.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
 		time.Sleep(20 * time.Second)
@@ -171,8 +171,8 @@ func TestBackupPartner_GiftPairsOnceItHasACircle(t *testing.T) {
 		gift.Start()
 		gift.CreateCircle("Coop", "gil")
 		waitForPartnerStage(w, giver, offer.ID(), partner.StageDone)
-		if b := mustRunBackup(t, giver); b.Name != "Gil" || gift.Partners().Stored()[0].Usage.Snapshots != 1 || len(giver.Partners().Stored()) > 0 {
-			t.Errorf("the giver has %+v, and the gift stores %+v", b, gift.Partners().Stored())
+		if b := mustRunBackup(t, giver); b.Name != "Gil" || partnersOf(gift).Stored()[0].Usage.Snapshots != 1 || len(partnersOf(giver).Stored()) > 0 {
+			t.Errorf("the giver has %+v, and the gift stores %+v", b, partnersOf(gift).Stored())
 		}
 	})
 }

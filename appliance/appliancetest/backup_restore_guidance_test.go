@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/core"
 	"redhen/appliance/feature/backups/rebuild"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/status"
@@ -99,7 +99,7 @@ func TestRestore_CanIgnoreStolenBoxThatIsOnline(t *testing.T) {
 // The survivor is behind a router in another home, so only the IPFS directory can find it.
 func TestRestore_AsksNoDirectoryThatTheCircleHasTurnedOff(t *testing.T) {
 	turnOff := func(t *testing.T, mill *appliancetest.Box) {
-		must(t, mill.ChangeDirectorySettings(bootconfig.Directories{IPFS: bootconfig.SwitchOff}))
+		must(t, mill.Core().Peers().ChangeDirectorySettings(bootconfig.Directories{IPFS: bootconfig.SwitchOff}))
 	}
 	withBackupOfTwoHomesAfter(t, turnOff, func(t *testing.T, w *appliancetest.Env, dir backupDirectory, _, blank *appliancetest.Box) {
 		choice := openRestore(blank, dir)
@@ -118,7 +118,7 @@ func TestRestore_NamesOtherHousesAndGoesAheadIfNoneAnswers(t *testing.T) {
 		}
 		restartAfterRestore(w, blank)
 		blank.MustHaveFile("anna", "/photo", []byte("photo"))
-		if state := blank.Backups().CodeState(); state != status.BackupCodeSaved {
+		if state := backupsOf(blank).CodeState(); state != status.BackupCodeSaved {
 			t.Errorf("the code that has just been entered is %q", state)
 		}
 	})
@@ -138,7 +138,7 @@ func TestRestore_DatesNothingBeforeBackup(t *testing.T) {
 		must(t, os.CopyFS(dir.path, os.DirFS(made.path)))
 	})
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{EnableWebUI: true, ModifyConfig: func(b *appliancetest.Box, cfg *appliance.Config) {
+		w := newSimulation(t, appliancetest.Config{EnableWebUI: true, ModifyConfig: func(b *appliancetest.Box, cfg *core.Config) {
 			if b.Name == "image" {
 				cfg.SetClock = func(to time.Time) error {
 					time.Sleep(time.Until(to)) // moves the simulated clock
@@ -158,7 +158,7 @@ func TestRestore_DatesNothingBeforeBackup(t *testing.T) {
 		if ahead := time.Since(backupTime); ahead < 0 || ahead > time.Minute {
 			t.Errorf("the clock is %v ahead of the backup", ahead)
 		}
-		if restoredAt := (rebuild.Records{Vault: b.Gateway().Vault}).Get().RestoredAt; restoredAt.Before(backupTime) {
+		if restoredAt := (rebuild.Records{Vault: b.Core().Gateway.Vault}).Get().RestoredAt; restoredAt.Before(backupTime) {
 			t.Errorf("the restore is dated %v", restoredAt)
 		}
 		events := readCircleState(t, b, func(v circlestate.View) []circlestate.Event { return v.Events(100) })

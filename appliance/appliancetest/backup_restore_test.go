@@ -18,10 +18,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redhen/appliance"
 	"redhen/appliance/account"
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/circle"
+	"redhen/appliance/core"
 	"redhen/appliance/feature/backups/backup"
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/feature/backups/rebuild"
@@ -114,7 +114,7 @@ func TestKinds_Restore(t *testing.T) {
 		t, sam := v.t, newSampleOwner(v.t, boxes[0], "sam").createSamples()
 		sam.recordStates()
 		dir := addBackupDirectory(t, boxes[0])
-		must(t, boxes[0].Backups().Run(t.Context(), dir.path))
+		must(t, backupsOf(boxes[0]).Run(t.Context(), dir.path))
 		destroyAll(v.Env)
 		restored := restoreOntoNewBox(t, v.Env, "new", dir, asKeeper("anna"))
 		sam.settle(restored)
@@ -122,7 +122,7 @@ func TestKinds_Restore(t *testing.T) {
 			// A login link ends with the box that has issued it, and the secret is encrypted for the new box.
 			sam.want(restored, k, cmp.Or(map[*datakind.Kind]datakind.Effect{datakind.LoginLinks: datakind.Ended, datakind.CircleSecret: datakind.Replaced}[k], datakind.Kept))
 		}
-		if targets := restored.Backups().Targets(); len(targets) != 1 || targets[0].Path != dir.path || targets[0].Box != restored.ID() {
+		if targets := backupsOf(restored).Targets(); len(targets) != 1 || targets[0].Path != dir.path || targets[0].Box != restored.ID() {
 			t.Errorf("the targets are %+v; want only the source of the restore", targets)
 		}
 		anna := restored.LoggedInBrowser("anna")
@@ -175,9 +175,9 @@ func TestRestore_FourBoxesByHeirThenAgainByKeeper(t *testing.T) {
 		for login, want := range files {
 			friend.MustHaveFile(login, "/file", want)
 		}
-		w.WaitUntil("the theft replaces the backup code", 10*time.Minute, func() bool { return first.Backups().CodeState() == status.BackupCodeReplaced })
+		w.WaitUntil("the theft replaces the backup code", 10*time.Minute, func() bool { return backupsOf(first).CodeState() == status.BackupCodeReplaced })
 		mustRunBackup(t, first)
-		code, err := first.Backups().Code("")
+		code, err := backupsOf(first).Code("")
 		must(t, err)
 		destroyAll(w)
 
@@ -208,7 +208,7 @@ func TestRestore_EarlierDateKeepsNewestCodeAndWarnsSyncClients(t *testing.T) {
 		large := slices.DeleteFunc(testkit.Value(filepath.Glob(dir.path+"/objects/*/*")), func(file string) bool { return testkit.Value(os.Stat(file)).Size() < 250_000 })
 		must(t, os.Remove(large[0])) // the next run replaces it with the new code's key
 		lost, fingerprint := tokenAfter("/new"), fetchDataFingerprint(t, mill)
-		code, err := mill.Backups().ReplaceCode(t.Context(), "")
+		code, err := backupsOf(mill).ReplaceCode(t.Context(), "")
 		must(t, err)
 		mustRunBackup(t, mill)
 		destroyAll(v.Env)
@@ -230,7 +230,7 @@ func TestRestore_EarlierDateKeepsNewestCodeAndWarnsSyncClients(t *testing.T) {
 		if k, l := b.RaftNode().Space(space).CheckReadToken(t.Context(), kept), b.RaftNode().Space(space).CheckReadToken(t.Context(), lost); k != nil || !errors.Is(l, raftnode.ErrTokenLost) {
 			t.Errorf("a token from before the backup gives %v, and a later one %v", k, l)
 		}
-		if now, _ := b.Backups().Code(""); now != code {
+		if now, _ := backupsOf(b).Code(""); now != code {
 			t.Error("the restore has brought back a replaced backup code")
 		}
 	})
@@ -260,8 +260,8 @@ func TestRestore_OldBoxRejoinsWithItsNewerFiles(t *testing.T) {
 				stranger.Destroy()
 				anna.PostForm("/box/rejoin", "ticket", restored.CreateTicket(), "password", "wrong").WantNo("@rebuild.rejoin.done")
 				anna.PostWithPassword("/box/rejoin", "anna", "ticket", restored.CreateTicket()).WantText("@rebuild.rejoin.done")
-				v.WaitUntil("the old box asks", time.Minute, func() bool { return len(restored.RejoinManager().PendingRequests()) > 0 })
-				must(t, restored.RejoinManager().Approve(t.Context(), old.ID()))
+				v.WaitUntil("the old box asks", time.Minute, func() bool { return len(restored.Core().Rejoin.PendingRequests()) > 0 })
+				must(t, restored.Core().Rejoin.Approve(t.Context(), old.ID()))
 				v.WaitUntil("the old box yields", time.Minute, func() bool { return len(old.Log.LinesContaining("merge scheduled")) > 0 })
 				old.Stop()
 				old.Start()
@@ -469,8 +469,8 @@ func TestRestore_SpaceWithoutStateComesBackEmpty(t *testing.T) {
 func TestRestore_PagesRestoreEncryptedCircleFromUSBDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		usb, disk, photo := &usbtest.Hardware{}, t.TempDir(), oneChunkFile()
-		w := appliancetest.New(t, appliancetest.Config{EnableWebUI: true, Encryption: true, ModifyConfig: func(b *appliancetest.Box, cfg *appliance.Config) {
-			if cfg.USBHardware = usb; b.Name == "plain" {
+		w := newSimulation(t, appliancetest.Config{EnableWebUI: true, Encryption: true, Features: featuresWithUSB(usb), ModifyConfig: func(b *appliancetest.Box, cfg *core.Config) {
+			if b.Name == "plain" {
 				cfg.Fscrypt = fscrypttest.Fake{Unsupported: fscrypt.ErrUnsupportedFileSystem}
 			}
 		}})
@@ -478,10 +478,10 @@ func TestRestore_PagesRestoreEncryptedCircleFromUSBDisk(t *testing.T) {
 		mill.MustWrite("anna", "/photo", photo)
 		mill.TurnLockingOn()
 		dir := backupDirectory{t, filepath.Join(disk, "redhen-backup", "henhouse"), ""}
-		_, err := mill.Backups().Add(t.Context(), backup.Target{Kind: backup.Directory, Path: dir.path})
+		_, err := backupsOf(mill).Add(t.Context(), backup.Target{Kind: backup.Directory, Path: dir.path})
 		must(t, err)
 		mustRunBackup(t, mill)
-		code, _ := mill.Backups().Code("")
+		code, _ := backupsOf(mill).Code("")
 		destroyAll(w)
 
 		open := func(b *appliancetest.Box) pagetest.Response {
@@ -523,7 +523,7 @@ func TestRestore_PagesRestoreEncryptedCircleFromUSBDisk(t *testing.T) {
 		hanna.Get("/").WantText("@rebuild.review", "@rebuild.review.keeper")
 		hanna.PostForm("/me/restored").WantNo("@rebuild.review")
 		b.LoggedInBrowser("anna").Get("/").WantText("@rebuild.review")
-		if targets := b.Backups().Targets(); len(targets) != 1 || targets[0].Kind != backup.Disk || targets[0].Box != b.ID() {
+		if targets := backupsOf(b).Targets(); len(targets) != 1 || targets[0].Kind != backup.Disk || targets[0].Box != b.ID() {
 			t.Errorf("the targets are %+v; want only the disk", targets)
 		}
 		if archives, _ := filepath.Glob(filepath.Join(b.StateDir, "*", statedir.PreResetDirPrefix+"*")); statedir.DataDir(b.StateDir) == b.StateDir || len(archives) > 0 {
@@ -584,33 +584,33 @@ func TestRestore_PagesNeedTheSetupCodeAndYieldToAClaim(t *testing.T) {
 
 func TestRestore_PagesRestoreFromPartnerAndBackUpThereAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, photo := appliancetest.New(t, appliancetest.Config{EnableWebUI: true, Encryption: true}), oneChunkFile()
+		w, photo := newSimulation(t, appliancetest.Config{EnableWebUI: true, Encryption: true}), oneChunkFile()
 		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
 		oak := startBoxWithCircle(w, "oak", "Oak Street", "Ducks", "ben", w.Net.AddMachine())
 		mill.MustWrite("anna", "/photo", photo)
 		mill.TurnLockingOn()
 		pairAsPartners(t, w, mill, oak, false)
 		mustRunBackup(t, mill)
-		code, _ := mill.Backups().Code("")
+		code, _ := backupsOf(mill).Code("")
 		mill.Destroy()
 
 		b := w.StartBox("new", "", w.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
-		offer, err := oak.Partners().OfferRestore(t.Context(), oak.Partners().Stored()[0].ID)
+		offer, err := partnersOf(oak).OfferRestore(t.Context(), partnersOf(oak).Stored()[0].ID)
 		must(t, err)
 		browser := b.NewBrowser()
 		browser.PostForm("/restore", "ticket", oak.CreateTicket(), "backup-code", code.String()).WantText("@backup-partner.not-restore")
 		form := browser.PostForm("/restore/ticket", "ticket", offer.Link()).WantHTML(offer.Link() + "</textarea>")
 		path := "/restore/" + form.Submit("@rebuild.continue", "ticket", offer.Link(), "backup-code", code.String()).Field("id")
 		browser.WaitForText(path, "@joining.wait.text")
-		must(t, oak.Partners().Approve(offer.ID(), 0))
+		must(t, partnersOf(oak).Approve(offer.ID(), 0))
 		browser.WaitForText(path, "@rebuild.login").Submit("@rebuild.button", "login", "anna", "password", appliancetest.PasswordFor("anna"))
 		w.WaitUntil("the box is restored", 5*time.Minute, func() bool { return b.IsOpen() && b.Circle().IsClaimed() })
 		b.WaitSettled()
 		b.MustHaveFile("anna", "/photo", photo)
 		time.Sleep(time.Minute)
 		b.WaitOpen()
-		if mustRunBackup(t, b); oak.Partners().Stored()[0].Usage.Snapshots != 2 {
-			t.Errorf("the partner stores %+v", oak.Partners().Stored())
+		if mustRunBackup(t, b); partnersOf(oak).Stored()[0].Usage.Snapshots != 2 {
+			t.Errorf("the partner stores %+v", partnersOf(oak).Stored())
 		}
 	})
 }
@@ -623,7 +623,7 @@ func TestRestore_PowerCutOnExt4LeavesNoPlaintext(t *testing.T) {
 	volume, diary := fscrypttest.Mount(t, 256<<20), []byte(strings.Repeat("a planted diary ", 64))
 	content := append(randomBytes(1, 30<<20), diary...)
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{ModifyConfig: func(_ *appliancetest.Box, cfg *appliance.Config) { cfg.Fscrypt = nil }})
+		w := newSimulation(t, appliancetest.Config{ModifyConfig: func(_ *appliancetest.Box, cfg *core.Config) { cfg.Fscrypt = nil }})
 		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
 		mill.MustWrite("anna", "/planted-name", content)
 		mill.TurnLockingOn()

@@ -40,7 +40,7 @@ func TestBackup_CoversSpaceOfAnotherBoxDuringWritesAndPartition(t *testing.T) {
 		if _, err := backupapi.AddBackupDirectory.Do(t.Context(), mill.Operations(), socketCaller, other); err == nil {
 			t.Error("the keeper of another box has added a directory")
 		}
-		v.WaitUntil("oak can read the target", 5*time.Minute, func() bool { return len(oak.Backups().Targets()) == 1 })
+		v.WaitUntil("oak can read the target", 5*time.Minute, func() bool { return len(backupsOf(oak).Targets()) == 1 })
 		var writes sync.WaitGroup
 		defer writes.Wait()
 		writes.Go(func() {
@@ -67,7 +67,7 @@ func TestBackup_CoversSpaceOfAnotherBoxDuringWritesAndPartition(t *testing.T) {
 			t.Errorf("without oak: %s", b.Description)
 		}
 		oak.Start()
-		v.WaitUntil("oak knows of the run", 5*time.Minute, func() bool { return oak.Backups().Report(nil)[0].IsPartitioned })
+		v.WaitUntil("oak knows of the run", 5*time.Minute, func() bool { return backupsOf(oak).Report(nil)[0].IsPartitioned })
 
 		mill.Stop()
 		time.Sleep(20 * time.Second)
@@ -92,7 +92,7 @@ func TestBackup_TheftReplacesTheCode(t *testing.T) {
 		}
 		v.WaitUntil("the status asks for the new code", 5*time.Minute, func() bool { return hasBackupFault(t, mill, status.CodeBackupCodeUnsaved) })
 		dir := backupDirectory{t, old.path, atSocket(t, mill, backupapi.GetBackupCode, signedBackupRequest(mill, backupapi.BackupRequest{})).Code}
-		if _, err := dir.snapshots(); !errors.Is(err, format.ErrWrongCode) || !mill.Backups().Report(nil)[0].NeedsOldCode || hasBackupFault(t, mill, status.CodeBackupCodeUnsaved) {
+		if _, err := dir.snapshots(); !errors.Is(err, format.ErrWrongCode) || !backupsOf(mill).Report(nil)[0].NeedsOldCode || hasBackupFault(t, mill, status.CodeBackupCodeUnsaved) {
 			t.Errorf("before the next run, the new code gives %v", err)
 		}
 		mill.MustWrite("anna", "/after", after)
@@ -100,7 +100,7 @@ func TestBackup_TheftReplacesTheCode(t *testing.T) {
 		if dir.wantFiles(before, after).Sequence != 2 || old.wantFiles(before).Sequence != 1 {
 			t.Error("the old code must open only the backup from before the theft")
 		}
-		if known, _ := elm.Backups().Code(""); known.String() == dir.code {
+		if known, _ := backupsOf(elm).Code(""); known.String() == dir.code {
 			t.Error("the stolen box knows the new code")
 		}
 	})

@@ -9,8 +9,11 @@ import (
 
 	"redhen/appliance"
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/core"
+	"redhen/appliance/feature/backups"
 	"redhen/appliance/feature/backups/backup"
 	"redhen/appliance/feature/backups/store"
+	"redhen/appliance/feature/backups/usb"
 	"redhen/appliance/feature/backups/usb/usbtest"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
@@ -22,14 +25,14 @@ import (
 func TestBackupDisk_RunsAtEachPluggingIn(t *testing.T) {
 	testtier.LongOnly(t)
 	hardware, chosen, other := &usbtest.Hardware{}, t.TempDir(), t.TempDir()
-	cfg := appliancetest.Config{ModifyConfig: func(_ *appliancetest.Box, c *appliance.Config) { c.USBHardware = hardware }}
+	cfg := appliancetest.Config{Features: featuresWithUSB(hardware)}
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, cfg)
+		w := newSimulation(t, cfg)
 		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
 		hardware.PlugIn("Other", removable.ExFAT, other)
 		hardware.PlugIn("Chosen", removable.ExFAT, chosen)
-		target := testkit.Value(mill.Backups().Add(t.Context(), backup.Target{Kind: backup.Disk, Name: "Chosen", VolumeID: "Chosen"}))
-		report := func() status.Backup { return mill.Backups().Report(i18n.English())[0] }
+		target := testkit.Value(backupsOf(mill).Add(t.Context(), backup.Target{Kind: backup.Disk, Name: "Chosen", VolumeID: "Chosen"}))
+		report := func() status.Backup { return backupsOf(mill).Report(i18n.English())[0] }
 		waitFor := func(state status.DiskState, snapshots int) {
 			t.Helper()
 			w.WaitUntil(string(state), 2*time.Minute, func() bool { return report().DiskState == state })
@@ -48,7 +51,7 @@ func TestBackupDisk_RunsAtEachPluggingIn(t *testing.T) {
 		mill.MustWrite("anna", "/photo", photo)
 		hardware.PlugIn("Chosen", removable.ExFAT, chosen)
 		waitFor(status.DiskRemovable, 2)
-		code := testkit.Value(mill.Backups().Code(""))
+		code := testkit.Value(backupsOf(mill).Code(""))
 		backupDirectory{t, store.Find(chosen)[0], code.String()}.wantFiles(photo)
 
 		mill.Stop()
@@ -56,8 +59,15 @@ func TestBackupDisk_RunsAtEachPluggingIn(t *testing.T) {
 		waitFor(status.DiskRemovable, 3)
 		time.Sleep(time.Minute)
 		waitFor(status.DiskRemovable, 3)
-		if list := testkit.Value(mill.Backups().Snapshots(t.Context(), target.ID)); len(list) != 3 || store.Find(other) != nil {
+		if list := testkit.Value(backupsOf(mill).Snapshots(t.Context(), target.ID)); len(list) != 3 || store.Find(other) != nil {
 			t.Errorf("%d backups are listed, and the other disk has %q", len(list), store.Find(other))
 		}
 	})
+}
+
+// featuresWithUSB gives every box the same USB disks.
+func featuresWithUSB(hardware usb.Hardware) func(*appliancetest.Box) core.FeatureList {
+	return func(*appliancetest.Box) core.FeatureList {
+		return appliance.Features(appliance.Options{Backups: backups.Options{USB: hardware}})
+	}
 }

@@ -28,7 +28,7 @@ func withBackupsBucket(t *testing.T, keepers []string, fn func(v webCircleEnv, b
 
 func newBucketKey(t *testing.T, box *appliancetest.Box, user ident.AccountID, o bucket.KeyOptions) bucket.Key {
 	t.Helper()
-	key, err := box.Buckets().CreateKey(t.Context(), user, o)
+	key, err := bucketsOf(box).CreateKey(t.Context(), user, o)
 	must(t, err)
 	return key
 }
@@ -36,7 +36,7 @@ func newBucketKey(t *testing.T, box *appliancetest.Box, user ident.AccountID, o 
 // putInBackups stores an object, and lets a second pass so that each write has a different time.
 func putInBackups(t *testing.T, box *appliancetest.Box, key, text string) {
 	t.Helper()
-	b, err := box.Buckets().ByName(t.Context(), "backups")
+	b, err := bucketsOf(box).ByName(t.Context(), "backups")
 	must(t, err)
 	sp := box.RaftNode().Space(b.ID)
 	content, err := sp.UploadObject(t.Context(), strings.NewReader(text), 0)
@@ -48,7 +48,7 @@ func putInBackups(t *testing.T, box *appliancetest.Box, key, text string) {
 
 func TestBucketKeys_FollowCurrentRights(t *testing.T) {
 	withBackupsBucket(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box, robin ident.AccountID) {
-		t, ctx, box, buckets := v.t, v.t.Context(), boxes[0], boxes[0].Buckets()
+		t, ctx, box, buckets := v.t, v.t.Context(), boxes[0], bucketsOf(boxes[0])
 		want := func(got, want error) {
 			t.Helper()
 			if !errors.Is(got, want) {
@@ -102,7 +102,7 @@ func TestBucketKeys_AfterTheft(t *testing.T) {
 	withBackupsBucket(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box, robin ident.AccountID) {
 		t, ctx, mill, o := v.t, v.t.Context(), boxes[0], bucket.KeyOptions{Bucket: "backups"}
 		thiefs, older := newBucketKey(t, boxes[2], robin, o), newBucketKey(t, mill, robin, o)
-		if k, err := boxes[1].Buckets().LookupKey(ctx, older.ID); err != nil || k.IsExposed {
+		if k, err := bucketsOf(boxes[1]).LookupKey(ctx, older.ID); err != nil || k.IsExposed {
 			t.Errorf("a new key at another house: %+v, %v", k, err)
 		}
 		for _, keeper := range []string{"anna", "bela"} {
@@ -110,7 +110,7 @@ func TestBucketKeys_AfterTheft(t *testing.T) {
 			must(t, err)
 		}
 		v.WaitUntil("the box is locked out", time.Minute, func() bool { return !isActiveMember(t, mill, boxes[2].ID()) })
-		if _, err := mill.Buckets().LookupKey(ctx, thiefs.ID); !errors.Is(err, bucket.ErrNoSuchKey) {
+		if _, err := bucketsOf(mill).LookupKey(ctx, thiefs.ID); !errors.Is(err, bucket.ErrNoSuchKey) {
 			t.Errorf("the key from the stolen box: %v", err)
 		}
 		newBucketKey(t, mill, robin, o)

@@ -88,7 +88,7 @@ func TestRestart_ListingsHaveWhatTheBoxMissed(t *testing.T) {
 		oak.Crash()
 		time.Sleep(10 * time.Second)
 		mill.MustWrite("robin", "/missed.txt", []byte("missed"))
-		_, err := mill.Albums().CreateAlbum(t.Context(), mustAccountID(t, mill, "robin"), album.CreateOptions{Title: "Summer"})
+		_, err := albumsOf(mill).CreateAlbum(t.Context(), mustAccountID(t, mill, "robin"), album.CreateOptions{Title: "Summer"})
 		must(t, err)
 		time.AfterFunc(time.Second, func() { oak.Machine.SetUnplugged(false) }) // the box needs a moment to reach the others
 		oak.Start()
@@ -183,7 +183,7 @@ func TestDAV_MarksAlbumsOfAPartitionedBoxAsStale(t *testing.T) {
 	testtier.LongOnly(t)
 	withWebCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		t, oak := v.t, boxes[1]
-		_, err := oak.Albums().CreateAlbum(t.Context(), mustAccountID(t, oak, "robin"), album.CreateOptions{Title: "Summer"})
+		_, err := albumsOf(oak).CreateAlbum(t.Context(), mustAccountID(t, oak, "robin"), album.CreateOptions{Title: "Summer"})
 		must(t, err)
 		v.WaitSettled()
 		oak.Machine.SetUnplugged(true)

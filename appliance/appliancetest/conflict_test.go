@@ -36,7 +36,7 @@ func lookUpAccountID(t *testing.T, b *appliancetest.Box, login string) (id ident
 // eventLogFor returns the event log as the given user sees it.
 func eventLogFor(t *testing.T, b *appliancetest.Box, login string) string {
 	t.Helper()
-	lines, err := b.StatusMonitor().EventLogFor(lookUpAccountID(t, b, login), i18n.English(), 100)
+	lines, err := b.Core().Status.EventLogFor(lookUpAccountID(t, b, login), i18n.English(), 100)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -139,7 +139,7 @@ func savesText(operation string) bool { return slices.Contains(davOperations[:6]
 func TestConflict_EveryAcknowledgedWriteStaysVisible(t *testing.T) {
 	testtier.LongOnly(t)
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{})
+		w := newSimulation(t, appliancetest.Config{})
 		box := func(name string) davClient {
 			return davClient{w.StartBox(name, name+" house", w.Net.AddMachine()), t, 0}
 		}

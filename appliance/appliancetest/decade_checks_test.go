@@ -192,10 +192,10 @@ func (d *decade) compareAccess(c *decadeCircle, h *decadeHouse) (err error) {
 func (d *decade) canOpen(h *decadeHouse, s circlestate.Space, login string) bool {
 	user := mustAccountID(d.t, h.Box, login)
 	if s.Site != nil { // members who may only visit a site or a service cannot open its files
-		site, err := h.Sites().WithServices().ByName(s.Name)
+		site, err := sitesOf(h).WithServices().ByName(s.Name)
 		return err == nil && site.IsVisibleTo(user)
 	} else if s.Bucket != nil {
-		return worksIf(h.Buckets().Lookup(d.t.Context(), user, s.Name, circlestate.PermissionView)) != ""
+		return worksIf(bucketsOf(h).Lookup(d.t.Context(), user, s.Name, circlestate.PermissionView)) != ""
 	}
 	return worksIf(h.Space(d.t.Context(), user, s.Name)) != ""
 }
@@ -213,7 +213,7 @@ func (d *decade) checkStatus(c *decadeCircle, copies int) {
 		earlier := falseSince
 		falseSince = map[string]time.Time{}
 		for _, h := range c.houses {
-			r, reportErr := h.StatusMonitor().Report(d.t.Context())
+			r, reportErr := h.Core().Status.Report(d.t.Context())
 			must(d.t, reportErr)
 			for _, claim := range falseClaims(r, holders, fewest) {
 				if falseSince[claim] = time.Now(); !earlier[claim].IsZero() {

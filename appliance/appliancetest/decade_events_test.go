@@ -43,7 +43,7 @@ func (d *decade) giveBox() {
 	d.waitUntil("the gift has joined", func() bool { return b.BoxInfo().IsClaimed })
 	d.waitUntilOpen(&d.decadeCircle)
 	must(d.t, b.Circle().ClaimGift(d.t.Context(), appliancetest.UserFor("gil")))
-	b.Appliance.FirstBoot().ClearClaimCode()
+	b.Appliance.Core().FirstBoot.ClearClaimCode()
 	b.KeeperLogin = "gil"
 }
 
@@ -56,11 +56,11 @@ func (d *decade) replaceRouter() {
 	h.Start()
 	if d.isEncrypted {
 		friend := d.pick(d.houses, (*decadeHouse).isPublic)
-		d.WaitUntil(h.Name+" asks for its key", decadeTimeout, func() bool { return friend.DiskLock().Status().IsAsking(h.id) })
+		d.WaitUntil(h.Name+" asks for its key", decadeTimeout, func() bool { return friend.Core().DiskLock.Status().IsAsking(h.id) })
 		if time.Sleep(20 * time.Second); h.IsOpen() {
 			d.t.Fatal("the box was unlocked behind an unknown router")
 		}
-		must(d.t, friend.DiskLock().Approve(mustAccountID(d.t, friend.Box, friend.KeeperLogin), h.id))
+		must(d.t, friend.Core().DiskLock.Approve(mustAccountID(d.t, friend.Box, friend.KeeperLogin), h.id))
 	}
 	d.waitUntilOpen(&d.decadeCircle)
 	d.checkStatus(&d.decadeCircle, d.possibleCopies(&d.decadeCircle))
@@ -131,12 +131,12 @@ func (d *decade) inheritBox(h *decadeHouse) {
 	ctx, at := d.t.Context(), d.pick(d.houses, func(other *decadeHouse) bool { return other != h })
 	at.AddAccount("dora")
 	heir := mustAccountID(d.t, at.Box, "dora")
-	_, err := at.HandoverManager().ClaimInheritance(ctx, heir, h.id, appliancetest.PasswordFor("dora"))
+	_, err := handoverManagerOf(at).ClaimInheritance(ctx, heir, h.id, appliancetest.PasswordFor("dora"))
 	must(d.t, err)
-	state, err := at.HandoverManager().State()
+	state, err := handoverManagerOf(at).State()
 	must(d.t, err)
 	d.collectSignatures(h, func(keeper, password string) (int, error) {
-		return at.HandoverManager().Sign(ctx, mustAccountID(d.t, at.Box, keeper), state.PendingTransfers[0].ID, password)
+		return handoverManagerOf(at).Sign(ctx, mustAccountID(d.t, at.Box, keeper), state.PendingTransfers[0].ID, password)
 	})
 	d.passTime(year / 4)
 	d.working("dora's box", func(b *appliancetest.Box) bool { box, _ := b.Circle().Roster().Box(h.id); return box.KeeperID == heir })
@@ -149,7 +149,7 @@ func (d *decade) replaceSilentBox(h *decadeHouse) {
 	d.dropHouse(h)
 	at := d.anyHouse()
 	d.waitUntil(h.Name+" counts as silent", func() bool {
-		r, err := at.StatusMonitor().Report(d.t.Context())
+		r, err := at.Core().Status.Report(d.t.Context())
 		return err == nil && r.BoxByID(h.id).IsSilent
 	})
 	d.check(&d.decadeCircle, d.possibleCopies(&d.decadeCircle))
@@ -256,7 +256,7 @@ func (h *decadeHouse) kindsOfWrittenValues(v circlestate.View) map[*datakind.Kin
 // a conflict, the circle replaces them a second time.
 func (d *decade) waitForNewSecrets(at *decadeHouse) {
 	d.sam.settle(at.Box)
-	d.waitUntil("the secrets are new", func() bool { return at.IsOpen() && !at.Gateway().IsSecretRotationDue() })
+	d.waitUntil("the secrets are new", func() bool { return at.IsOpen() && !at.Core().Gateway.IsSecretRotationDue() })
 	d.sam.settle(at.Box)
 }
 
@@ -295,7 +295,7 @@ func (d *decade) splitAndReunite() {
 
 func (d *decade) splitOff(h *decadeHouse) *decadeCircle {
 	keeper := h.LoggedInBrowser(h.KeeperLogin)
-	must(d.t, h.SplitManager().CopyOneSidedData(d.t.Context(), []string{h.Name}, mustAccountID(d.t, h.Box, h.KeeperLogin), nil))
+	must(d.t, splitManagerOf(h).CopyOneSidedData(d.t.Context(), []string{h.Name}, mustAccountID(d.t, h.Box, h.KeeperLogin), nil))
 	keeper.WaitForText("/circle/part?box="+h.Name, "Both sides have everyone’s files.")
 	keeper.PostWithPassword("/circle/part", h.KeeperLogin, "box", h.Name)
 	keeper.WaitForText("/box/out", "@out.own")

@@ -18,8 +18,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/core"
 	"redhen/appliance/feature/backups/backup"
 	"redhen/appliance/feature/sharing/sharelink"
 	"redhen/appliance/files/space"
@@ -116,7 +116,7 @@ func startDecade(t *testing.T, seed uint64) *decade {
 	time.Sleep(30 * year) // share links need a date that boxes accept
 	d := &decade{t: t, rand: rand.New(rand.NewPCG(seed, 0)), began: time.Now(), diskBytes: map[string]int64{}, origins: map[*datakind.Kind]ident.BoxID{}}
 	// With Encryption, a box restarts by itself when it has to.
-	d.Env = appliancetest.New(t, appliancetest.Config{
+	d.Env = newSimulation(t, appliancetest.Config{
 		EnableWebUI: true, Encryption: true, NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}, ModifyConfig: d.configure,
 	})
 	logDir := t.ArtifactDir()
@@ -137,7 +137,7 @@ func startDecade(t *testing.T, seed uint64) *decade {
 	return d
 }
 
-func (d *decade) configure(b *appliancetest.Box, cfg *appliance.Config) {
+func (d *decade) configure(b *appliancetest.Box, cfg *core.Config) {
 	cfg.AbsenceHour, cfg.InheritanceDelay = 2*time.Second, time.Minute
 	size := cmp.Or(d.diskBytes[b.Name], largeDiskBytes)
 	cfg.FreeSpace = func() (int64, error) { return size, nil }
@@ -245,7 +245,7 @@ func (d *decade) waitUntilOpen(c *decadeCircle) {
 		for _, h := range c.houses {
 			if !h.IsOpen() {
 				return fmt.Errorf("%s is not open", h.Name)
-			} else if s := h.DiskLock().BoxStatus(h.id); d.isEncrypted && s.State != want {
+			} else if s := h.Core().DiskLock.BoxStatus(h.id); d.isEncrypted && s.State != want {
 				if s.State == disklock.StateUntested && h.isRestored { // the status asks for a restart
 					time.Sleep(time.Minute)
 					h.Stop()
@@ -342,12 +342,12 @@ func (d *decade) editLibrary(c *decadeCircle) {
 
 // createLink creates a link to a file of Robin's that never expires.
 func (d *decade) createLink(h *decadeHouse, name string) (decadeAccess, sharelink.KeyHash) {
-	link, err := h.ShareLinks().Create(d.t.Context(), mustAccountID(d.t, h.Box, "robin"), sharelink.CreateOptions{
+	link, err := shareLinksOf(h).Create(d.t.Context(), mustAccountID(d.t, h.Box, "robin"), sharelink.CreateOptions{
 		Space: "robin", Path: linkedPath, Settings: sharelink.Settings{AllowView: true, Lifetime: sharelink.NoExpiry},
 	})
 	must(d.t, err)
-	key, _ := h.ShareLinks().URLKey(link)
-	return d.working(name, func(b *appliancetest.Box) bool { return worksIf(b.ShareLinks().Open(d.t.Context(), key)) != "" }), link.KeyHash
+	key, _ := shareLinksOf(h).URLKey(link)
+	return d.working(name, func(b *appliancetest.Box) bool { return worksIf(shareLinksOf(b).Open(d.t.Context(), key)) != "" }), link.KeyHash
 }
 
 // renewCredentials lets Sam replace the credentials that have ended, each at a random house.
@@ -366,16 +366,16 @@ func (d *decade) renewCredentials() {
 // Exposed codes must not open the new backup.
 func (d *decade) runBackup() {
 	ctx, h := d.t.Context(), d.houses[0]
-	target, err := h.Backups().Find(d.backup.path)
+	target, err := backupsOf(h).Find(d.backup.path)
 	must(d.t, err)
 	if i := slices.IndexFunc(d.houses, func(h *decadeHouse) bool { return h.id == target.Box }); i >= 0 {
 		h = d.houses[i]
 	} else {
-		_, err := h.Backups().Add(ctx, backup.Target{Kind: backup.Directory, Path: d.backup.path})
+		_, err := backupsOf(h).Add(ctx, backup.Target{Kind: backup.Directory, Path: d.backup.path})
 		must(d.t, err)
 	}
-	must(d.t, h.Backups().Run(ctx, d.backup.path))
-	code, err := h.Backups().Code("")
+	must(d.t, backupsOf(h).Run(ctx, d.backup.path))
+	code, err := backupsOf(h).Code("")
 	must(d.t, err)
 	if code.String() != d.backup.code {
 		d.oldCodes, d.backup.code = append(d.oldCodes, d.backup.code), code.String()

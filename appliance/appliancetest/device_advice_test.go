@@ -169,13 +169,13 @@ func TestFreeUpSpace_NoDateWhileAnotherBoxMayHaveUploads(t *testing.T) {
 func TestFreeUpSpace_CoversAlbums(t *testing.T) {
 	testtier.LongOnly(t)
 	synctest.Test(t, func(t *testing.T) {
-		env := appliancetest.New(t, appliancetest.Config{EnableWebUI: true})
+		env := newSimulation(t, appliancetest.Config{EnableWebUI: true})
 		router := env.Net.AddRouter(p2ptest.FullCone)
 		oak, mill := env.StartBox("oak", "Oak Lane", env.Net.AddMachine()), env.StartBox("mill", "Mill Lane", router.AddMachine())
 		oak.CreateCircle("Henhouse", "ada")
 		mill.Join(oak, "bert")
 		mill.AddAccount("robin")
-		testkit.Value(mill.Albums().CreateAlbum(t.Context(), mustAccountID(t, mill, "robin"), album.CreateOptions{Title: "Summer"}))
+		testkit.Value(albumsOf(mill).CreateAlbum(t.Context(), mustAccountID(t, mill, "robin"), album.CreateOptions{Title: "Summer"}))
 		env.WaitForReplication(2, 5*time.Minute)
 		robin := mill.LoggedInBrowser("robin")
 		phone := connectPhoneOnPage(t, robin)

@@ -121,7 +121,7 @@ func TestDevices_StoppedPhoneIsReported(t *testing.T) {
 	testtier.LongOnly(t)
 	synctest.Test(t, func(t *testing.T) {
 		sent := make(chan mail.Message, 100)
-		env := appliancetest.New(t, appliancetest.Config{EnableWebUI: true, AlertHour: time.Minute, SendMail: func(_ context.Context, _ mail.Server, m mail.Message) error {
+		env := newSimulation(t, appliancetest.Config{EnableWebUI: true, AlertHour: time.Minute, SendMail: func(_ context.Context, _ mail.Server, m mail.Message) error {
 			sent <- m
 			return nil
 		}})
@@ -129,9 +129,9 @@ func TestDevices_StoppedPhoneIsReported(t *testing.T) {
 		box.CreateCircle("Henhouse", "ada")
 		box.AddAccount("robin")
 		env.WaitSettled()
-		must(t, box.AlertNotifier().SetMailServer(t.Context(), mustAccountID(t, box, "ada"), mail.Server{Host: "mail.example.org", FromAddress: "box@example.org"}))
+		must(t, box.Core().Alerts.SetMailServer(t.Context(), mustAccountID(t, box, "ada"), mail.Server{Host: "mail.example.org", FromAddress: "box@example.org"}))
 		for _, login := range []string{"ada", "robin"} {
-			must(t, box.AlertNotifier().SetEmailAddress(t.Context(), mustAccountID(t, box, login), login+"@example.org"))
+			must(t, box.Core().Alerts.SetEmailAddress(t.Context(), mustAccountID(t, box, login), login+"@example.org"))
 		}
 		phone := connectPhone(t, box, "Pixel")
 		skipDays := func(days time.Duration) *appliancetest.Browser {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/core"
 	"redhen/appliance/system/disklock"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/p2ptest"
@@ -19,7 +19,7 @@ import (
 func TestDirectories_LatestSettingAppliesEvenWhileLocked(t *testing.T) {
 	testtier.LongOnly(t)
 	var latest atomic.Pointer[p2p.DirectoryOptions]
-	cfg := appliancetest.Config{ModifyConfig: func(b *appliancetest.Box, c *appliance.Config) {
+	cfg := appliancetest.Config{ModifyConfig: func(b *appliancetest.Box, c *core.Config) {
 		if b.Name == "mill" {
 			c.OverrideP2PConfig = func(host p2p.Config) p2p.Config {
 				latest.Store(&host.Directories)
@@ -36,8 +36,8 @@ func TestDirectories_LatestSettingAppliesEvenWhileLocked(t *testing.T) {
 		}
 		contacts := []string{"a.invalid:1", "b.invalid:2"}
 		s.EnableLocking(s.oak)
-		must(s.t, s.mill.DiskLock().SetMode(s.t.Context(), disklock.ModeAlways)) // so that it locks again after a password
-		s.oak.Stop()                                                             // so that nobody unlocks the other box
+		must(s.t, s.mill.Core().DiskLock.SetMode(s.t.Context(), disklock.ModeAlways)) // so that it locks again after a password
+		s.oak.Stop()                                                                  // so that nobody unlocks the other box
 		s.mill.BootDir = s.t.TempDir()
 		s.mill.WriteSDCardFile("redhen.toml", []byte("ipfs = off\nmainline_bootstrap = a.invalid:1, b.invalid:2"))
 		s.powerCycle(s.mill)
@@ -56,7 +56,7 @@ func TestDirectories_LatestSettingAppliesEvenWhileLocked(t *testing.T) {
 // type and have no UPnP, and the only directory is a Mainline DHT.
 func withTwoHomes(t *testing.T, nat p2ptest.NATType, fn func(v webCircleEnv, oak, mill *appliancetest.Box)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}, EnableWebUI: true})
+		w := newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}, EnableWebUI: true})
 		w.Net.StartMainlineDHT(t, 100, 30)
 		oak := w.StartBox("oak", "Oak Lane", w.Net.AddRouter(nat).AddMachine())
 		oak.CreateCircle("Henhouse", "ada")

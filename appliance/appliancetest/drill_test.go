@@ -31,7 +31,7 @@ func runDrill(t *testing.T, box *appliancetest.Box, house, keeper string) (drill
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	var stages []string
-	r, err := box.DrillRunner().Run(ctx, house, keeper, appliancetest.PasswordFor(keeper), func(s drill.Progress) { stages = append(stages, s.Stage) })
+	r, err := drillRunnerOf(box).Run(ctx, house, keeper, appliancetest.PasswordFor(keeper), func(s drill.Progress) { stages = append(stages, s.Stage) })
 	return r, stages, err
 }
 
@@ -67,7 +67,7 @@ func TestDrill_SimulatesOutageAndReports(t *testing.T) {
 		localWriter.Wait()
 		c.oak.WaitForFile("carl", "/written at home.txt", []byte("at home"), time.Minute)
 		for _, b := range c.Boxes() {
-			if last, ok := b.DrillRunner().LastReport(); !ok || !slices.Equal(last.Sig, r.Sig) {
+			if last, ok := drillRunnerOf(b).LastReport(); !ok || !slices.Equal(last.Sig, r.Sig) {
 				t.Errorf("%s has not the report: %+v", b.Name, last)
 			}
 			if n := len(eventsOfKind(t, b, "fire-drill")); n != 1 {
@@ -107,7 +107,7 @@ func TestDrill_EndsAutomatically(t *testing.T) {
 		startDrill := func(at *appliancetest.Box, house, keeper string) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
-			_, err := at.DrillRunner().Run(ctx, house, keeper, appliancetest.PasswordFor(keeper), func(s drill.Progress) {
+			_, err := drillRunnerOf(at).Run(ctx, house, keeper, appliancetest.PasswordFor(keeper), func(s drill.Progress) {
 				if s.Stage == drill.StageOffline {
 					cancel()
 				}
@@ -143,7 +143,7 @@ func TestDrill_EndsAutomatically(t *testing.T) {
 func TestDrill_RefusesInvalidRequests(t *testing.T) {
 	testtier.LongOnly(t)
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
-		if err := c.hill.DrillRunner().SetOutageConsent(t.Context(), false); err != nil {
+		if err := drillRunnerOf(c.hill).SetOutageConsent(t.Context(), false); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(5 * time.Second)
@@ -156,10 +156,10 @@ func TestDrill_RefusesInvalidRequests(t *testing.T) {
 				t.Errorf("%s: %v", what, err)
 			}
 		}
-		if _, err := c.mill.DrillRunner().Run(t.Context(), "Oak Street", "bert", "not the password", func(drill.Progress) {}); err == nil {
+		if _, err := drillRunnerOf(c.mill).Run(t.Context(), "Oak Street", "bert", "not the password", func(drill.Progress) {}); err == nil {
 			t.Error("without the password")
 		}
-		if _, err := c.mill.DrillRunner().Run(t.Context(), "Oak Street", "zoe", appliancetest.PasswordFor("zoe"), func(drill.Progress) {}); err == nil {
+		if _, err := drillRunnerOf(c.mill).Run(t.Context(), "Oak Street", "zoe", appliancetest.PasswordFor("zoe"), func(drill.Progress) {}); err == nil {
 			t.Error("by somebody who keeps no box")
 		}
 		hill := c.hill.ID()

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"redhen/appliance"
+	"redhen/appliance/boot"
 	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/system/disklock"
@@ -17,16 +17,16 @@ import (
 	"redhen/provision/statedir/clearkey"
 )
 
-// serve runs the box under [appliance.Serve], and returns when the box or its fallback server
+// serve runs the box under [boot.Serve], and returns when the box or its fallback server
 // answers. The channel done receives the result of Serve.
-func (b *Box) serve(ctx context.Context, cfg appliance.Config, done chan<- error) {
+func (b *Box) serve(ctx context.Context, cfg boot.Config, done chan<- error) {
 	started, markStarted := context.WithCancel(ctx)
 	defer markStarted()
 	cfg.OnRunning = b.running.Store
 	cfg.ListenReason = func(string) (net.Listener, error) { return newPipeListener(), nil }
 	go func() {
 		defer markStarted()
-		done <- appliance.Serve(ctx, cfg, func(info boxapi.BoxInfo) error {
+		done <- boot.Serve(ctx, cfg, func(info boxapi.BoxInfo) error {
 			b.isLocked.Store(info.DegradedReason.Code == degraded.CodeLocked)
 			markStarted()
 			return nil
@@ -87,7 +87,7 @@ func (b *Box) WaitOpen() time.Duration {
 func (b *Box) WaitForLockState(want disklock.State) {
 	b.env.T.Helper()
 	b.env.WaitUntil(b.Name+" is "+string(want), 12*time.Minute, func() bool {
-		return b.IsOpen() && b.DiskLock().BoxStatus(b.ID()).State == want
+		return b.IsOpen() && b.Core().DiskLock.BoxStatus(b.ID()).State == want
 	})
 }
 
@@ -95,13 +95,13 @@ func (b *Box) WaitForLockState(want disklock.State) {
 func (b *Box) TurnLockingOn() (code string) {
 	t := b.env.T
 	t.Helper()
-	b.env.WaitUntil("locking is available", time.Minute, func() bool { return b.DiskLock().Status().CanEnable })
+	b.env.WaitUntil("locking is available", time.Minute, func() bool { return b.Core().DiskLock.Status().CanEnable })
 	keeper, err := b.Circle().Account(b.KeeperLogin)
 	if err == nil {
-		code, err = b.DiskLock().NewRecoveryCode(t.Context())
+		code, err = b.Core().DiskLock.NewRecoveryCode(t.Context())
 	}
 	if err == nil {
-		err = b.DiskLock().Enable(t.Context(), keeper.ID, code)
+		err = b.Core().DiskLock.Enable(t.Context(), keeper.ID, code)
 	}
 	if err != nil {
 		t.Fatalf("%s turns locking on: %v", b.Name, err)
@@ -117,7 +117,7 @@ func (e *Env) EnableLocking(at *Box) (code string) {
 		if !at.IsOpen() {
 			return false
 		}
-		boxes := at.DiskLock().Status().Boxes
+		boxes := at.Core().DiskLock.Status().Boxes
 		return len(boxes) > 0 && !slices.ContainsFunc(boxes, func(s disklock.BoxStatus) bool { return s.State != disklock.StateLocked })
 	})
 	return code

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/core"
 	"redhen/appliance/system/disklock"
 	"redhen/provision/ident"
 )
@@ -23,7 +23,7 @@ func (s lockStory) mustAccept(b *appliancetest.Box, keepers int, want bool, logi
 	s.WaitUntil(b.Name+" has the key slots of its keepers", time.Minute, func() bool { return len(disklock.KeeperNames(b.StateDir)) == keepers })
 	for _, login := range logins {
 		time.Sleep(10 * time.Second) // longer than the delay after the few wrong passwords of a test
-		if err := b.DiskLock().CheckSecret(s.t.Context(), appliancetest.PasswordFor(login)); want && err != nil || !want && !errors.Is(err, disklock.ErrWrongSecret) {
+		if err := b.Core().DiskLock.CheckSecret(s.t.Context(), appliancetest.PasswordFor(login)); want && err != nil || !want && !errors.Is(err, disklock.ErrWrongSecret) {
 			s.t.Fatalf("the password of %s at %s: %v, want success: %v", login, b.Name, err, want)
 		}
 	}
@@ -59,11 +59,11 @@ func TestEncryption_KeySlotsFollowKeepers(t *testing.T) {
 		}
 		s.oak.AddAccount("zoe")
 		s.mustAccept(s.mill, 2, false, "zoe")
-		_, err := s.oak.HandoverManager().OfferBox(ctx, id("ada"), s.oak.ID(), id("zoe"), appliancetest.PasswordFor("ada"))
+		_, err := handoverManagerOf(s.oak).OfferBox(ctx, id("ada"), s.oak.ID(), id("zoe"), appliancetest.PasswordFor("ada"))
 		must(s.t, err)
-		offers, err := s.oak.HandoverManager().State()
+		offers, err := handoverManagerOf(s.oak).State()
 		must(s.t, err)
-		_, err = s.oak.HandoverManager().Sign(ctx, id("zoe"), offers.PendingTransfers[0].ID, appliancetest.PasswordFor("zoe"))
+		_, err = handoverManagerOf(s.oak).Sign(ctx, id("zoe"), offers.PendingTransfers[0].ID, appliancetest.PasswordFor("zoe"))
 		must(s.t, err)
 		wantNewKeepers(s.t, s.oak, "bert", time.Time{}, "zoe at Oak Lane")
 		for _, b := range s.Boxes() {
@@ -97,7 +97,7 @@ func TestEncryption_KeySlotsFollowKeepers(t *testing.T) {
 
 func TestEncryption_WaitingBoxSaysWhy(t *testing.T) {
 	var hasRouter atomic.Bool
-	withLockStory(t, appliancetest.Config{ModifyConfig: func(_ *appliancetest.Box, cfg *appliance.Config) {
+	withLockStory(t, appliancetest.Config{ModifyConfig: func(_ *appliancetest.Box, cfg *core.Config) {
 		routerAddr := cfg.RouterAddr
 		cfg.RouterAddr = func(ctx context.Context) (net.HardwareAddr, error) {
 			if !hasRouter.Load() {
@@ -107,12 +107,12 @@ func TestEncryption_WaitingBoxSaysWhy(t *testing.T) {
 		}
 	}}, func(s lockStory) {
 		waitFor := func(cause string) {
-			s.WaitUntil("oak waits for "+cause, 5*time.Minute, func() bool { return s.oak.DiskLock().BoxStatus(s.oak.ID()).WaitsFor() == cause })
+			s.WaitUntil("oak waits for "+cause, 5*time.Minute, func() bool { return s.oak.Core().DiskLock.BoxStatus(s.oak.ID()).WaitsFor() == cause })
 		}
 		s.oak.TurnLockingOn()
 		waitFor("router")
 		s.mill.LoggedInBrowser("bert").WaitForText(encryptionPath, "@lock.fix.router")
-		must(s.t, s.mill.DiskLock().SetMode(s.t.Context(), disklock.ModeNever))
+		must(s.t, s.mill.Core().DiskLock.SetMode(s.t.Context(), disklock.ModeNever))
 		must(s.t, s.mill.Circle().SetSoftwareUpdateLock(s.t.Context(), time.Now().Add(3*time.Minute)))
 		hasRouter.Store(true)
 		waitFor("turn")

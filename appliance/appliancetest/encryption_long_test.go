@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/core"
 	"redhen/appliance/system/disklock"
 	"redhen/appliance/system/update"
 	"redhen/images/layout"
@@ -52,7 +52,7 @@ func (s lockStory) mustStartWithoutHelp(b *appliancetest.Box) {
 
 func TestEncryption_SurvivorOpensWithEitherPasswordOrCode(t *testing.T) {
 	withLockedBoxes(t, func(s lockStory) {
-		must(s.t, s.mill.DiskLock().SetMode(s.t.Context(), disklock.ModeAlways))
+		must(s.t, s.mill.Core().DiskLock.SetMode(s.t.Context(), disklock.ModeAlways))
 		s.oak.Destroy()
 		for _, secret := range []string{appliancetest.PasswordFor("bert"), appliancetest.PasswordFor("ada"), strings.ToUpper(s.code)} {
 			s.powerCycle(s.mill)
@@ -60,7 +60,7 @@ func TestEncryption_SurvivorOpensWithEitherPasswordOrCode(t *testing.T) {
 			s.unlockWith(s.mill, secret)
 		}
 		time.Sleep(time.Minute)
-		must(s.t, s.mill.DiskLock().SetMode(s.t.Context(), disklock.ModeFriends))
+		must(s.t, s.mill.Core().DiskLock.SetMode(s.t.Context(), disklock.ModeFriends))
 		must(s.t, s.mill.Circle().TakeOver(s.t.Context(), []string{"Oak Lane"}, "bert", appliancetest.PasswordFor("bert")))
 		s.mill.WaitForLockState(disklock.StateAlone)
 		s.mustStartWithoutHelp(s.mill)
@@ -90,9 +90,9 @@ func TestEncryption_BoxWithoutHelpWritesClearKeyWithinAnHour(t *testing.T) {
 
 func TestEncryption_LostKeySlotsAreRebuilt(t *testing.T) {
 	withLockedBoxes(t, func(s lockStory) {
-		key, err := s.oak.DiskLock().DiskKey(s.mill.ID())
+		key, err := s.oak.Core().DiskLock.DiskKey(s.mill.ID())
 		must(s.t, err)
-		otherKey, err := s.mill.DiskLock().DiskKey(s.oak.ID())
+		otherKey, err := s.mill.Core().DiskLock.DiskKey(s.oak.ID())
 		must(s.t, err)
 		s.mill.Stop()
 		must(s.t, atomicfile.RemoveWithBackup(filepath.Join(s.mill.StateDir, statedir.KeySlotsFile)))
@@ -125,13 +125,13 @@ func TestEncryption_StolenBoxGetsNoKey(t *testing.T) {
 		report("cleo")
 		s.mustStayLocked(30*time.Second, s.mill)
 		for _, b := range []*appliancetest.Box{s.oak, elm} {
-			if _, err := b.DiskLock().DiskKey(id); !errors.Is(err, disklock.ErrNoKey) {
+			if _, err := b.Core().DiskLock.DiskKey(id); !errors.Is(err, disklock.ErrNoKey) {
 				s.t.Errorf("%s: DiskKey returns %v", b.Name, err)
 			}
-			if err := b.DiskLock().Approve("", id); !errors.Is(err, disklock.ErrNoRequest) {
+			if err := b.Core().DiskLock.Approve("", id); !errors.Is(err, disklock.ErrNoRequest) {
 				s.t.Errorf("%s: Approve returns %v", b.Name, err)
 			}
-			if got := b.DiskLock().BoxStatus(id).State; got != disklock.StateLocked {
+			if got := b.Core().DiskLock.BoxStatus(id).State; got != disklock.StateLocked {
 				s.t.Errorf("%s: the last state of the stolen box is %s", b.Name, got)
 			}
 		}
@@ -161,7 +161,7 @@ func (s lockStory) installUpdate(b *appliancetest.Box, number uint64) {
 
 func TestEncryption_UpdateTrialNeedsNoPerson(t *testing.T) {
 	var target trialTarget
-	withLockStory(t, appliancetest.Config{ModifyConfig: func(b *appliancetest.Box, cfg *appliance.Config) {
+	withLockStory(t, appliancetest.Config{ModifyConfig: func(b *appliancetest.Box, cfg *core.Config) {
 		if b.Name == "mill" {
 			if target.isOnTrial.Load() {
 				cfg.HTTPAddr = "" // the health check cannot reach a simulated listener
@@ -190,7 +190,7 @@ type unreadableSlots struct{ trialTarget }
 func (*unreadableSlots) OnTrial() (bool, error) { return false, io.ErrUnexpectedEOF }
 
 func TestEncryption_DoesNotWaitForUnreadableBootSlots(t *testing.T) {
-	withLockStory(t, appliancetest.Config{ModifyConfig: func(b *appliancetest.Box, cfg *appliance.Config) {
+	withLockStory(t, appliancetest.Config{ModifyConfig: func(b *appliancetest.Box, cfg *core.Config) {
 		if b.Name == "mill" {
 			running := layout.ReleaseInfo{Board: layout.AMD64, ReleaseName: "0.1", ReleaseNumber: 1, FormatLevel: layout.FormatLevel}
 			cfg.UpdateConfig = &update.Config{InstallTarget: new(unreadableSlots), RunningRelease: running}
@@ -209,7 +209,7 @@ func TestEncryption_MergeKeepsOldCodeUntilNewOneIsConfirmed(t *testing.T) {
 		requestMerge(s.Env, s.oak, elm, elm.CreateTicket(), "yes")
 		s.mill.LoggedInBrowser("bert").PostForm("/circle/joining/yes", "into", string(into), "password", appliancetest.PasswordFor("bert"))
 		s.WaitUntil("elm has the records of both boxes", 5*time.Minute, func() bool {
-			boxes := elm.DiskLock().Status().Boxes
+			boxes := elm.Core().DiskLock.Status().Boxes
 			return len(slices.DeleteFunc(boxes, func(b disklock.BoxStatus) bool { return b.State != disklock.StateLocked })) == 2
 		})
 		s.WaitForReplication(3, 3*time.Minute)

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/circle"
+	"redhen/appliance/core"
 	"redhen/appliance/system/disklock"
 	"redhen/board/disk/fscrypt"
 	"redhen/board/disk/fscrypt/fscrypttest"
@@ -26,7 +26,7 @@ func TestEncryption_KeySlotsFollowPasswords(t *testing.T) {
 		elm.Join(s.oak, "cleo")
 		elm.WaitForLockState(disklock.StateLocked)
 		s.WaitForReplication(3, 3*time.Minute)
-		must(s.t, s.mill.DiskLock().SetMode(s.t.Context(), disklock.ModeAlways))
+		must(s.t, s.mill.Core().DiskLock.SetMode(s.t.Context(), disklock.ModeAlways))
 		s.mill.Stop()
 		time.Sleep(30 * time.Second)
 		must(s.t, s.oak.Circle().ChangePassword(s.t.Context(), "bert", appliancetest.PasswordFor("bert"), changed))
@@ -93,7 +93,7 @@ func TestEncryption_BoxDeclaredLostNeedsApproval(t *testing.T) {
 		time.Sleep(time.Minute)
 		must(s.t, s.oak.Circle().TakeOver(s.t.Context(), []string{"Mill Lane"}, "ada", appliancetest.PasswordFor("ada")))
 		s.powerCycle(s.mill)
-		must(s.t, s.oak.DiskLock().Approve("", s.waitForRequest(disklock.CauseRemoved).Box))
+		must(s.t, s.oak.Core().DiskLock.Approve("", s.waitForRequest(disklock.CauseRemoved).Box))
 		s.mustOpen(s.mill)
 	})
 }
@@ -108,7 +108,7 @@ func TestEncryption_SplitLeavesBothSidesAbleToStart(t *testing.T) {
 			s.mustStartWithoutHelp(b)
 		}
 		s.mill.LoggedInBrowser("bert").PostWithPassword("/box/out/own", "bert", "circle", "Bantams").WantText("Bantams was created")
-		must(s.t, s.mill.DiskLock().SetMode(s.t.Context(), disklock.ModeAlways))
+		must(s.t, s.mill.Core().DiskLock.SetMode(s.t.Context(), disklock.ModeAlways))
 		s.mill.WaitForLockState(disklock.StateLocked)
 		s.powerCycle(s.mill)
 		s.unlockWith(s.mill, s.code)
@@ -124,12 +124,12 @@ func TestEncryption_BoxAloneIsEncryptedOnlyInModeAlways(t *testing.T) {
 		if time.Sleep(time.Minute); statedir.DataDir(elm.StateDir) != elm.StateDir {
 			s.t.Error("a box alone was encrypted")
 		}
-		must(s.t, elm.DiskLock().SetMode(s.t.Context(), disklock.ModeAlways))
+		must(s.t, elm.Core().DiskLock.SetMode(s.t.Context(), disklock.ModeAlways))
 		elm.WaitForLockState(disklock.StateLocked)
 		s.powerCycle(elm)
 		s.unlockWith(elm, appliancetest.PasswordFor("ada"))
 
-		must(s.t, elm.DiskLock().WithClearKey(s.t.Context(), func() error { return nil })) // as for a data disk
+		must(s.t, elm.Core().DiskLock.WithClearKey(s.t.Context(), func() error { return nil })) // as for a data disk
 		time.Sleep(time.Minute)
 		s.mustStartWithoutHelp(elm)
 		elm.WaitForLockState(disklock.StateLocked)
@@ -144,10 +144,10 @@ func TestEncryption_BoxAloneIsEncryptedOnlyInModeAlways(t *testing.T) {
 
 func TestEncryption_TurningOffWritesClearKeys(t *testing.T) {
 	withLockedBoxes(t, func(s lockStory) {
-		must(s.t, s.mill.DiskLock().SetMode(s.t.Context(), disklock.ModeNever))
+		must(s.t, s.mill.Core().DiskLock.SetMode(s.t.Context(), disklock.ModeNever))
 		s.mustStartWithoutHelp(s.mill)
 		s.WaitForReplication(2, time.Minute)
-		must(s.t, s.mill.DiskLock().Disable(s.t.Context(), ""))
+		must(s.t, s.mill.Core().DiskLock.Disable(s.t.Context(), ""))
 		s.oak.WaitForLockState(disklock.StateOff)
 		s.mustStartWithoutHelp(s.oak)
 	})
@@ -171,7 +171,7 @@ func TestEncryption_BoxThatCannotEncryptServesAndHelps(t *testing.T) {
 		disklock.StateUnsupported: fscrypttest.Fake{Unsupported: fscrypt.ErrFeatureOff},
 		disklock.StateFailed:      &failingDriver{},
 	} {
-		withLockStory(t, appliancetest.Config{ModifyConfig: func(b *appliancetest.Box, cfg *appliance.Config) {
+		withLockStory(t, appliancetest.Config{ModifyConfig: func(b *appliancetest.Box, cfg *core.Config) {
 			if b.Name == "oak" {
 				cfg.Fscrypt = driver
 			}
@@ -183,7 +183,7 @@ func TestEncryption_BoxThatCannotEncryptServesAndHelps(t *testing.T) {
 			s.powerCycle(s.mill)
 			s.mustOpen(s.oak, s.mill)
 			time.Sleep(11 * time.Minute)
-			if got := s.mill.DiskLock().BoxStatus(s.oak.ID()).State; got != want || len(later("box started")) > 0 {
+			if got := s.mill.Core().DiskLock.BoxStatus(s.oak.ID()).State; got != want || len(later("box started")) > 0 {
 				s.t.Errorf("mill sees oak as %s, want %s; oak restarted %d times", got, want, len(later("box started")))
 			}
 		})

@@ -37,7 +37,7 @@ type encryptionPagesEnv struct {
 
 func withEncryptionPages(t *testing.T, fn func(encryptionPagesEnv)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{Encryption: true, EnableWebUI: true, NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
+		w := newSimulation(t, appliancetest.Config{Encryption: true, EnableWebUI: true, NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
 		mill, oak := w.StartBox("mill", "Mill Lane", w.Net.AddMachine()), w.StartBox("oak", "Oak Lane", w.Net.AddMachine())
 		mill.CreateCircle("Henhouse", "anna")
 		oak.Join(mill, "ben")
@@ -93,7 +93,7 @@ func (v encryptionPagesEnv) checkOnlyKeepersWithPasswordsAct() {
 		anna.PostWithPassword(encryptionPath+action, "robin", "mode", "never").WantText("Wrong password")
 	}
 	v.mill.LoggedInBrowser("ben").PostWithPassword(encryptionPath+"/mode", "ben", "mode", "never")
-	if s := v.mill.DiskLock().Status(); !s.Enabled || s.HasUnconfirmedCode || v.mill.HasClearKey() {
+	if s := v.mill.Core().DiskLock.Status(); !s.Enabled || s.HasUnconfirmedCode || v.mill.HasClearKey() {
 		v.t.Fatalf("a refused request had an effect: %+v", s)
 	}
 	for login, isKeeper := range map[string]bool{"robin": false, "ben": true} {

@@ -24,7 +24,7 @@ func lockStoryPhoto() []byte { return randomBytes(44, 100_000) }
 func withLockStory(t *testing.T, cfg appliancetest.Config, fn func(s lockStory)) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg.Encryption, cfg.EnableWebUI, cfg.NetworkConfig.OneWayLatency = true, true, 20*time.Millisecond
-		s := lockStory{Env: appliancetest.New(t, cfg), t: t}
+		s := lockStory{Env: newSimulation(t, cfg), t: t}
 		s.oak = s.StartBox("oak", "Oak Lane", s.Net.AddMachine())
 		s.oak.CreateCircle("Henhouse", "ada")
 		s.mill = s.StartBox("mill", "Mill Lane", s.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
@@ -80,7 +80,7 @@ func (s lockStory) mustStayLocked(d time.Duration, boxes ...*appliancetest.Box) 
 func (s lockStory) waitForRequest(cause disklock.Cause) (r disklock.Request) {
 	s.t.Helper()
 	s.WaitUntil("oak lists a request with the cause "+string(cause), 2*time.Minute, func() bool {
-		for _, r = range s.oak.DiskLock().Status().Requests {
+		for _, r = range s.oak.Core().DiskLock.Status().Requests {
 			if r.Cause == cause {
 				return true
 			}
@@ -104,13 +104,13 @@ func TestEncryption_FriendUnlocksBoxAtHomeOnly(t *testing.T) {
 		s.powerCycle(s.mill)
 		request := s.waitForRequest(disklock.CauseOtherRouter)
 		s.mustStayLocked(20*time.Second, s.mill)
-		must(s.t, s.oak.DiskLock().Approve("", request.Box))
+		must(s.t, s.oak.Core().DiskLock.Approve("", request.Box))
 		s.mustOpen(s.mill)
 
 		time.Sleep(30 * time.Second) // mill publishes its new router
 		s.powerCycle(s.mill)
 		s.mustOpen(s.mill)
-		if left := s.oak.DiskLock().Status().Requests; len(left) > 0 {
+		if left := s.oak.Core().DiskLock.Status().Requests; len(left) > 0 {
 			s.t.Errorf("oak still lists %+v", left)
 		}
 	})

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/core"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/system/update"
 	"redhen/images/layout"
@@ -124,14 +124,14 @@ func (confirmedSystem) OnTrial() (bool, error)   { return false, nil }
 func (confirmedSystem) CheckTrialSupport() error { return nil }
 
 // enableUpdates gives a box the route /update.
-func enableUpdates(_ *appliancetest.Box, cfg *appliance.Config) {
+func enableUpdates(_ *appliancetest.Box, cfg *core.Config) {
 	running := layout.ReleaseInfo{Board: layout.AMD64, ReleaseName: "0.1", ReleaseNumber: 1, FormatLevel: layout.FormatLevel}
 	cfg.UpdateConfig = &update.Config{InstallTarget: confirmedSystem{}, RunningRelease: running}
 }
 
 func TestEntrances_AcceptAHomePasswordOnlyAtHome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{EnableWebUI: true, ModifyConfig: enableUpdates})
+		w := newSimulation(t, appliancetest.Config{EnableWebUI: true, ModifyConfig: enableUpdates})
 		box := startBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
 		box.MustWrite("anna", "/a.txt", []byte("eggs"))
 		password := appliancetest.PasswordFor("anna")

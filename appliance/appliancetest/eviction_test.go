@@ -31,7 +31,7 @@ type evictionEnv struct {
 
 func withEvictionEnv(t *testing.T, n int, fn func(t *testing.T, h evictionEnv, boxes []*appliancetest.Box)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 5 * time.Millisecond}, EnableWebUI: true, EvictionNoticeHour: evictionNoticeDay / 24})
+		w := newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 5 * time.Millisecond}, EnableWebUI: true, EvictionNoticeHour: evictionNoticeDay / 24})
 		h := evictionEnv{w, map[*appliancetest.Box]*appliancetest.Browser{}, randomBytes(1, 50_000)}
 		oak := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
 		oak.CreateCircle("Henhouse", "ada")
@@ -70,7 +70,7 @@ func (e evictionEnv) setHostedUsers(b *appliancetest.Box, users ...string) paget
 }
 
 func (e evictionEnv) statusReport(box *appliancetest.Box) (status.Report, status.Space) {
-	r, err := box.StatusMonitor().Report(e.T.Context())
+	r, err := box.Core().Status.Report(e.T.Context())
 	must(e.T, err)
 	s, _ := r.SpaceByName("zoe")
 	return r, s
@@ -243,7 +243,7 @@ func TestEviction_LostSpaceReturnsWhenLastHolderRejoins(t *testing.T) {
 
 		hill.Machine.SetUnplugged(false)
 		h.WaitUntil("somebody lets it in", 5*time.Minute, func() bool {
-			return slices.ContainsFunc(boxes, func(b *appliancetest.Box) bool { return b.RejoinManager().Approve(t.Context(), hillID) == nil })
+			return slices.ContainsFunc(boxes, func(b *appliancetest.Box) bool { return b.Core().Rejoin.Approve(t.Context(), hillID) == nil })
 		})
 		oak.WaitForFile("zoe", "/photo", h.photo, 5*time.Minute)
 		hill.WaitForFile("zoe", "/new", h.photo, 5*time.Minute)

@@ -35,7 +35,7 @@ func giveRobinEveryKindOfData(t *testing.T, box *appliancetest.Box) {
 		return files
 	}
 	newAlbum := func(owner ident.AccountID, opt album.CreateOptions) string {
-		a, err := box.Albums().CreateAlbum(ctx, owner, opt)
+		a, err := albumsOf(box).CreateAlbum(ctx, owner, opt)
 		must(t, err)
 		return a.SpaceName
 	}
@@ -44,34 +44,34 @@ func giveRobinEveryKindOfData(t *testing.T, box *appliancetest.Box) {
 	put(anna, summer, "/beach.jpg", "note", "x")
 	put(anna, summer, "/annas-hidden.jpg", photometa.VisibilityProp, "hidden")
 	put(robin, summer, "/robins-hidden.jpg", photometa.VisibilityProp, "hidden")
-	reactions, err := album.NewReactionStore(box.Albums(), time.Now).ForFile(ctx, robin, summer, "/beach.jpg")
+	reactions, err := album.NewReactionStore(albumsOf(box), time.Now).ForFile(ctx, robin, summer, "/beach.jpg")
 	must(t, err)
 	must(t, reactions.SetHeart(ctx, true))
 	must(t, reactions.AddComment(ctx, "What a day", time.Now()))
 	put(anna, newAlbum(anna, album.CreateOptions{Title: "Private"}), "/private.jpg", "note", "x")
 	put(robin, newAlbum(robin, album.CreateOptions{Title: "Recipes", IsSharedFolder: true}), "/cake", "note", "x")
-	blog, err := box.Sites().Create(ctx, robin, site.CreateOptions{Title: "My hens"})
+	blog, err := sitesOf(box).Create(ctx, robin, site.CreateOptions{Title: "My hens"})
 	must(t, err)
 	put(robin, blog.Name, site.PublicDir+"/hen.jpg", photometa.CaptionProp, "not public")
 
-	choir, err := box.Organizer().AddCollection(ctx, annasFiles, organizer.KindCalendar, "Choir", "#112233", "")
+	choir, err := organizerOf(box).AddCollection(ctx, annasFiles, organizer.KindCalendar, "Choir", "#112233", "")
 	must(t, err)
-	_, err = box.Organizer().Put(ctx, annasFiles, choir, "a.ics", []byte("BEGIN:VCALENDAR\r\nVERSION:2.0\r\nBEGIN:VEVENT\r\nUID:a\r\nSUMMARY:Rehearsal\r\nDTSTART:20300101T190000Z\r\nEND:VEVENT\r\nEND:VCALENDAR\r\n"), organizer.Preconditions{})
+	_, err = organizerOf(box).Put(ctx, annasFiles, choir, "a.ics", []byte("BEGIN:VCALENDAR\r\nVERSION:2.0\r\nBEGIN:VEVENT\r\nUID:a\r\nSUMMARY:Rehearsal\r\nDTSTART:20300101T190000Z\r\nEND:VEVENT\r\nEND:VCALENDAR\r\n"), organizer.Preconditions{})
 	must(t, err)
-	must(t, box.Organizer().SetAccess(ctx, choir, map[ident.AccountID]organizer.Access{robin: organizer.AccessView}))
-	friends, err := box.Organizer().AddCollection(ctx, robinsFiles, organizer.KindAddressBook, "Friends", "#112233", "")
+	must(t, organizerOf(box).SetAccess(ctx, choir, map[ident.AccountID]organizer.Access{robin: organizer.AccessView}))
+	friends, err := organizerOf(box).AddCollection(ctx, robinsFiles, organizer.KindAddressBook, "Friends", "#112233", "")
 	must(t, err)
-	_, err = box.Organizer().Put(ctx, robinsFiles, friends, "a.vcf", []byte("BEGIN:VCARD\r\nVERSION:3.0\r\nUID:a\r\nFN:Wren\r\nEND:VCARD\r\n"), organizer.Preconditions{})
+	_, err = organizerOf(box).Put(ctx, robinsFiles, friends, "a.vcf", []byte("BEGIN:VCARD\r\nVERSION:3.0\r\nUID:a\r\nFN:Wren\r\nEND:VCARD\r\n"), organizer.Preconditions{})
 	must(t, err)
 
 	for name, owner := range map[string]ident.AccountID{"backups": robin, "annas": anna} {
-		_, err = box.Buckets().Create(ctx, owner, name, false)
+		_, err = bucketsOf(box).Create(ctx, owner, name, false)
 		must(t, err)
 	}
-	_, err = box.Services().Create(ctx, robin, "wiki", service.Change{})
+	_, err = servicesOf(box).Create(ctx, robin, "wiki", service.Change{})
 	must(t, err)
 	for _, o := range [][2]string{{"backups", catalog.ObjectPrefix + "data/sha256:1"}, {"annas", catalog.ObjectPrefix + "a"}, {"wiki", catalog.ObjectPrefix + "db"}, {"wiki", catalog.SetAsidePrefix + "Oak/db"}} {
-		b, err := box.Buckets().ByName(ctx, o[0])
+		b, err := bucketsOf(box).ByName(ctx, o[0])
 		must(t, err)
 		content, err := box.RaftNode().Space(b.ID).UploadObject(ctx, strings.NewReader(strings.Repeat(o[1], 10_000)), 0)
 		must(t, err)

@@ -20,7 +20,7 @@ func TestNextcloud_FavouritesInAlbumsAreHearts(t *testing.T) {
 		jar, _ := cookiejar.New(nil) // never fails
 		ctx, app, ada, zoe := t.Context(), desktopClient{t, jar}, lookUpAccountID(t, c.oak, "ada"), lookUpAccountID(t, c.oak, "zoe")
 		member := circlestate.SpaceMember{Account: zoe, Permission: circlestate.PermissionAdd}
-		wedding, err := c.oak.Albums().CreateAlbum(ctx, ada, album.CreateOptions{Title: "Wedding", Members: []circlestate.SpaceMember{member}})
+		wedding, err := albumsOf(c.oak).CreateAlbum(ctx, ada, album.CreateOptions{Title: "Wedding", Members: []circlestate.SpaceMember{member}})
 		must(t, err)
 		const dir = "/Wedding (ada)"
 		app.mustRequest(201, c.oak, "MKCOL", dir+"/july", "")
@@ -42,7 +42,7 @@ func TestNextcloud_FavouritesInAlbumsAreHearts(t *testing.T) {
 				}
 			}
 		}
-		reactions := album.NewReactionStore(c.oak.Albums(), time.Now)
+		reactions := album.NewReactionStore(albumsOf(c.oak), time.Now)
 		wantHearts := func(name string, want int) {
 			t.Helper()
 			if counts, err := reactions.CountsByPath(ctx, ada, wedding.SpaceName); err != nil || counts[name].Hearts != want {
@@ -51,9 +51,9 @@ func TestNextcloud_FavouritesInAlbumsAreHearts(t *testing.T) {
 		}
 
 		// An older release stores a favourite as a property of the file.
-		sp, err := c.oak.Albums().LookupActiveSpace(zoe, wedding.SpaceName, member.Permission)
+		sp, err := albumsOf(c.oak).LookupActiveSpace(zoe, wedding.SpaceName, member.Permission)
 		must(t, err)
-		_, err = c.oak.Albums().RestrictedFS(sp, zoe, member.Permission).SetProps(ctx, "/old.jpg", map[string][]byte{space.FavouriteProp: []byte("\n1")}, space.WriteOptions{})
+		_, err = albumsOf(c.oak).RestrictedFS(sp, zoe, member.Permission).SetProps(ctx, "/old.jpg", map[string][]byte{space.FavouriteProp: []byte("\n1")}, space.WriteOptions{})
 		must(t, err)
 		must(t, reactions.HeartsForUser(zoe, wedding.SpaceName).SetHeart(ctx, "/page.jpg", true))
 		must(t, reactions.HeartsForUser(ada, wedding.SpaceName).SetHeart(ctx, "/page.jpg", true))
@@ -69,7 +69,7 @@ func TestNextcloud_FavouritesInAlbumsAreHearts(t *testing.T) {
 		wantFavourites()
 
 		member.Permission = circlestate.PermissionView
-		must(t, c.oak.Albums().SetMemberPermission(ctx, ada, wedding.SpaceName, member))
+		must(t, albumsOf(c.oak).SetMemberPermission(ctx, ada, wedding.SpaceName, member))
 		mark("/app.jpg", "1")
 		wantFavourites(dir + "/app.jpg")
 

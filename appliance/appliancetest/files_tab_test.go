@@ -27,12 +27,12 @@ func trashThumbnailURLs(p pagetest.Response) (urls []string) {
 func TestFilesTab_CoversSharedFoldersAndTheirTrash(t *testing.T) {
 	withActivityCircle(t, func(c *activityEnv, boxes []*appliancetest.Box) {
 		t, ctx, adaID := c.t, c.t.Context(), mustAccountID(c.t, boxes[0], "ada")
-		folder, err := boxes[0].Albums().CreateAlbum(ctx, adaID, album.CreateOptions{
+		folder, err := albumsOf(boxes[0]).CreateAlbum(ctx, adaID, album.CreateOptions{
 			Title: "House <papers>", IsSharedFolder: true, Members: []circlestate.SpaceMember{{Account: mustAccountID(t, boxes[0], "bert"), Permission: circlestate.PermissionAdd}},
 		})
 		must(t, err)
 		c.WaitForReplication(3, 5*time.Minute)
-		fs, err := boxes[0].Albums().UserFS(adaID, folder.SpaceName)
+		fs, err := albumsOf(boxes[0]).UserFS(adaID, folder.SpaceName)
 		must(t, err)
 		put := func(path, content string) {
 			_, err := fs.Put(ctx, path, strings.NewReader(content), space.PutOptions{})

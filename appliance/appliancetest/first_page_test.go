@@ -64,7 +64,7 @@ func withUnclaimedGift(t *testing.T, cfg appliancetest.Config, fn func(s giftSto
 	synctest.Test(t, func(t *testing.T) {
 		cfg.EnableWebUI = true
 		cfg.NetworkConfig = p2ptest.Config{OneWayLatency: 20 * time.Millisecond}
-		s := giftStory{Env: appliancetest.New(t, cfg), t: t}
+		s := giftStory{Env: newSimulation(t, cfg), t: t}
 		s.oak = startBoxWithCircle(s.Env, "oak", "Oak Street", "Henhouse", "ada", s.Net.AddMachine())
 		s.oak.MustWrite("ada", "/"+recipeName, []byte(recipeText))
 		s.prepared = prepareGift(t, s.oak, true)
@@ -297,7 +297,7 @@ func TestFirstPage_ReportedLost(t *testing.T) {
 		time.Sleep(time.Minute)
 		takeOverFromFirstPage(t, mill, "Oak Street")
 		oak.Start()
-		w.WaitUntil("the box asks to rejoin", 5*time.Minute, func() bool { return len(mill.RejoinManager().PendingRequests()) > 0 })
+		w.WaitUntil("the box asks to rejoin", 5*time.Minute, func() bool { return len(mill.Core().Rejoin.PendingRequests()) > 0 })
 		wantRecipeFromFirstPage(t, oak)
 		burn(mill)
 		wantRecipeFromFirstPage(t, oak)

@@ -43,7 +43,7 @@ func TestGift_ReservesShareForRecipient(t *testing.T) {
 		ada.Get("/circle").WantText("@fault.copies-no-room.do.given")
 
 		testkit.Must(t, gift.Circle().ClaimGift(t.Context(), appliancetest.UserFor("gil")))
-		gift.Appliance.FirstBoot().ClearClaimCode()
+		gift.Appliance.Core().FirstBoot.ClearClaimCode()
 		gift.KeeperLogin = "gil"
 		time.Sleep(20 * time.Second)
 		addPhotos(gift, "gil", 100, 106)

@@ -40,7 +40,7 @@ func TestGift_JoinsWhenPluggedIn(t *testing.T) {
 		p := prepareGift(t, c.mill, false) // the giver is behind a router too
 		gift := c.StartBoxFromSDCard(p.FirstBootSettings, c.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
 		c.WaitUntil("the gift waits for the giver's yes", 2*time.Minute, func() bool {
-			return gift.Appliance.FirstBoot().State().Stage == firstboot.StageAwaitingApproval
+			return gift.Appliance.Core().FirstBoot.State().Stage == firstboot.StageAwaitingApproval
 		})
 		time.Sleep(2 * time.Minute)
 		if gift.Circle().IsClaimed() || len(gift.NodeStatus().Shards) != 0 || c.oak.Circle().Roster().IsActive(gift.ID()) {
@@ -84,13 +84,13 @@ func acceptGift(t *testing.T, w *appliancetest.Env, gift *appliancetest.Box, p c
 	t.Helper()
 	gift.Crash()
 	gift.Start()
-	if !gift.Appliance.FirstBoot().MatchesClaimCode(p.ClaimCode) || !gift.Circle().IsUnclaimedGift() {
+	if !gift.Appliance.Core().FirstBoot.MatchesClaimCode(p.ClaimCode) || !gift.Circle().IsUnclaimedGift() {
 		t.Fatal("the gift has forgotten its code, or that it is one")
 	}
 	if err := gift.Circle().ClaimGift(t.Context(), appliancetest.UserFor("gil")); err != nil {
 		t.Fatal(err)
 	}
-	gift.Appliance.FirstBoot().ClearClaimCode()
+	gift.Appliance.Core().FirstBoot.ClearClaimCode()
 	gift.KeeperLogin = "gil"
 	oak := w.Boxes()[0]
 	oak.WaitSettled()
@@ -122,7 +122,7 @@ func TestGift_FindsGiverAtNewAddress(t *testing.T) {
 		c.mill.Stop()
 		gift := c.StartBoxFromSDCard(p.FirstBootSettings, c.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
 		c.WaitUntil("the gift says that nobody answers", 5*time.Minute, func() bool {
-			st := gift.Appliance.FirstBoot().State()
+			st := gift.Appliance.Core().FirstBoot.State()
 			return st.Stage == firstboot.StageSearchingForGiver && strings.Contains(st.EnglishMessage, "isn’t responding yet")
 		})
 		gift.Crash()
@@ -186,7 +186,7 @@ func TestGift_RejectsDuplicateOrInvalidNames(t *testing.T) {
 // other boxes must show that in the event log.
 func TestCard_CreatesCircleAndResetsPassword(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{})
+		w := newSimulation(t, appliancetest.Config{})
 		oak := w.StartBoxFromSDCard(bootconfig.Settings{CircleName: "Henhouse", HouseName: "Oak Street", BoxName: "oak", KeeperLogin: "ada", KeeperPassword: bootconfig.Secret(appliancetest.PasswordFor("ada"))}, w.Net.AddMachine())
 		w.WaitUntil("oak began its circle", time.Minute, func() bool { return oak.BoxInfo().IsClaimed })
 		oak.KeeperLogin = "ada"
@@ -226,14 +226,14 @@ func recentEventsText(t *testing.T, b *appliancetest.Box) (all string) {
 // remembered directory nodes of its giver.
 func TestGift_InheritsDirectories(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{})
+		w := newSimulation(t, appliancetest.Config{})
 		directories, node := bootconfig.Directories{IPFS: "off"}, w.Net.AddMachine().Addr().String()
 		giver := w.StartBoxFromSDCard(bootconfig.Settings{HouseName: "Oak Street", BoxName: "oak", Directories: directories}, w.Net.AddMachine())
 		giver.CreateCircle("Henhouse", "ada")
 		giver.Appliance.Host().AddDirectoryNodes([]string{node})
 		gift := w.StartBoxFromSDCard(prepareGift(t, giver, false).FirstBootSettings, w.Net.AddMachine())
 		w.WaitUntil("the gift knows the node", time.Minute, func() bool { return slices.Contains(gift.Appliance.Host().DirectoryNodes(), node) })
-		if got := gift.Appliance.DirectorySettings(); got != directories {
+		if got := gift.Core().Peers().DirectorySettings(); got != directories {
 			t.Errorf("the gift has the settings %+v", got)
 		}
 	})

@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/core"
 	"redhen/provision/p2p/p2ptest"
 )
 
@@ -25,9 +25,9 @@ const peoplePerBox = 10
 func TestGrowth_CostPerBox(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		memoryWithoutBoxes := liveMemory()
-		env := appliancetest.New(t, appliancetest.Config{
+		env := newSimulation(t, appliancetest.Config{
 			NetworkConfig: p2ptest.Config{OneWayLatency: 50 * time.Millisecond},
-			ModifyConfig: func(_ *appliancetest.Box, cfg *appliance.Config) {
+			ModifyConfig: func(_ *appliancetest.Box, cfg *core.Config) {
 				cfg.Logger = slog.New(slog.DiscardHandler) // a collected log would count as memory
 			},
 		})
@@ -44,7 +44,7 @@ func TestGrowth_CostPerBox(t *testing.T) {
 
 			status := measureCost(env, func() {
 				for _, b := range env.Boxes() {
-					if r, err := b.StatusMonitor().FreshReport(t.Context()); err != nil || !r.IsFullyReplicated() {
+					if r, err := b.Core().Status.FreshReport(t.Context()); err != nil || !r.IsFullyReplicated() {
 						t.Errorf("%s does not report a fully replicated circle: %v", b.Name, err)
 					}
 				}

@@ -17,7 +17,7 @@ func reportedFaults(t *testing.T, b *appliancetest.Box) []status.Fault {
 	if reason := b.DegradedReason(); !reason.IsZero() {
 		return []status.Fault{{Code: status.FaultCode(reason.Code)}}
 	}
-	r, err := b.StatusMonitor().Report(t.Context())
+	r, err := b.Core().Status.Report(t.Context())
 	if err != nil {
 		t.Fatalf("it says nothing: %v", err)
 	}

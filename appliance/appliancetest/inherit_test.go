@@ -23,7 +23,7 @@ import (
 // Mill boots from a card.
 func withLoneSurvivor(t *testing.T, fn func(t *testing.T, env *appliancetest.Env, mill, oak *appliancetest.Box)) {
 	synctest.Test(t, func(t *testing.T) {
-		env := appliancetest.New(t, appliancetest.Config{EnableWebUI: true})
+		env := newSimulation(t, appliancetest.Config{EnableWebUI: true})
 		mill, oak := env.AddStoppedBox("mill", "Mill Lane", env.Net.AddMachine()), env.StartBox("oak", "Oak Lane", env.Net.AddMachine())
 		mill.BootDir = mill.StateDir + ".card"
 		testkit.Must(t, os.MkdirAll(mill.BootDir, 0o700))
@@ -97,23 +97,23 @@ func TestInherit_ReturningBoxFollowsOnlyWithConsent(t *testing.T) {
 		testkit.Must(t, mill.Circle().Inherit(t.Context(), []string{"Oak Lane"}, "anna", "a new password"))
 		oak.Start()
 		env.WaitUntil("oak reports two sides", 5*time.Minute, func() bool {
-			r, _ := oak.StatusMonitor().Report(t.Context())
+			r, _ := oak.Core().Status.Report(t.Context())
 			return slices.ContainsFunc(r.Faults, func(f status.Fault) bool { return f.Code == status.CodeSplitBrain })
 		})
 		oak.MustWrite("bela", "/private.txt", []byte("only at oak"))
-		if time.Sleep(time.Minute); len(mill.RejoinManager().PendingRequests()) > 0 {
+		if time.Sleep(time.Minute); len(mill.Core().Rejoin.PendingRequests()) > 0 {
 			t.Fatal("oak asks to rejoin although its keeper has not agreed")
 		}
 
 		key, err := oak.Circle().KeeperKey(t.Context(), "bela", appliancetest.PasswordFor("bela"))
 		testkit.Must(t, err)
-		if err := oak.RejoinManager().ChooseSide("Oak Lane", key); !errors.Is(err, rejoin.ErrTakeOverFirst) {
+		if err := oak.Core().Rejoin.ChooseSide("Oak Lane", key); !errors.Is(err, rejoin.ErrTakeOverFirst) {
 			t.Errorf("choosing a side that has no quorum: %v", err)
 		}
-		testkit.Must(t, oak.RejoinManager().ChooseSide("Mill Lane", key))
-		env.WaitUntil("oak asks to rejoin", time.Minute, func() bool { return len(mill.RejoinManager().PendingRequests()) == 1 })
-		testkit.Must(t, mill.RejoinManager().Approve(t.Context(), oak.ID()))
+		testkit.Must(t, oak.Core().Rejoin.ChooseSide("Mill Lane", key))
+		env.WaitUntil("oak asks to rejoin", time.Minute, func() bool { return len(mill.Core().Rejoin.PendingRequests()) == 1 })
+		testkit.Must(t, mill.Core().Rejoin.Approve(t.Context(), oak.ID()))
 		mill.WaitForFile("bela", "/private.txt", []byte("only at oak"), 10*time.Minute)
-		env.WaitUntil("the fork ends", time.Minute, func() bool { return oak.RejoinManager().Fork() == nil })
+		env.WaitUntil("the fork ends", time.Minute, func() bool { return oak.Core().Rejoin.Fork() == nil })
 	})
 }

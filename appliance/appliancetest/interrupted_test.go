@@ -94,13 +94,13 @@ func TestMerge_IsCanceledWhenApplicantIsDestroyed(t *testing.T) {
 		oak.Start()
 		requestMerge(w, mill, oak, oak.CreateTicket(), "yes")
 		for _, keeper := range []string{"carl", "dora"} {
-			must(t, mill.MergeCoordinator().Agree(t.Context(), oak.Circle().Roster().Circle(), keeper, appliancetest.PasswordFor(keeper)))
+			must(t, mergeCoordinatorOf(mill).Agree(t.Context(), oak.Circle().Roster().Circle(), keeper, appliancetest.PasswordFor(keeper)))
 		}
-		for mill.MergeCoordinator().Status().Stage != circlemerge.StageTransferring {
+		for mergeCoordinatorOf(mill).Status().Stage != circlemerge.StageTransferring {
 			time.Sleep(5 * time.Millisecond)
 		}
 		mill.Destroy()
-		w.WaitUntil("the merge is called off", 2*time.Minute, func() bool { return hill.MergeCoordinator().Status().Stage == circlemerge.StageCancelled })
+		w.WaitUntil("the merge is called off", 2*time.Minute, func() bool { return mergeCoordinatorOf(hill).Status().Stage == circlemerge.StageCancelled })
 		hill.LoggedInBrowser("carl").Get("/circle/joining").WantText("@marry.no.applicant-lost")
 		hill.AddAccount("late")
 	})
@@ -129,7 +129,7 @@ func TestPetition_SimultaneousSignaturesCount(t *testing.T) {
 			return err
 		},
 		"split": func(ctx context.Context, box *appliancetest.Box) error {
-			_, err := box.SplitManager().Sign(ctx, []string{"hill"}, box.KeeperLogin, appliancetest.PasswordFor(box.KeeperLogin))
+			_, err := splitManagerOf(box).Sign(ctx, []string{"hill"}, box.KeeperLogin, appliancetest.PasswordFor(box.KeeperLogin))
 			return err
 		},
 	} {

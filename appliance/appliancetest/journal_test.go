@@ -24,7 +24,7 @@ import (
 // affected.
 func TestJournal_AcknowledgedWriteIsKeptOrReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{})
+		w := newSimulation(t, appliancetest.Config{})
 		oak, mill := w.StartBox("oak", "Oak Street", w.Net.AddMachine()), w.StartBox("mill", "Mill Lane", w.Net.AddMachine())
 		oak.CreateCircle("Henhouse", "ada")
 		mill.Join(oak, "bert")
@@ -35,7 +35,7 @@ func TestJournal_AcknowledgedWriteIsKeptOrReported(t *testing.T) {
 			oak.Start()
 			time.Sleep(time.Minute)
 			oak.MustHaveFile("ada", "/first.txt", []byte("one"))
-			r, err := oak.StatusMonitor().Report(t.Context())
+			r, err := oak.Core().Status.Report(t.Context())
 			if err != nil || !slices.ContainsFunc(r.Faults, func(f status.Fault) bool { return f.Code == want }) {
 				t.Fatalf("no %s in %+v, %v", want, r.Faults, err)
 			}

@@ -163,16 +163,16 @@ func (o *sampleOwner) putObject(id ident.ShardID, body string) {
 		o.noteWrite(o.box.RaftNode().Space(id).WriteObjects(ctx, o.id, raftnode.ObjectWrite{Put: &catalog.Object{Name: name, Content: content}}))
 	}
 	o.current.state = func(b *appliancetest.Box) string {
-		_, r, err := b.Buckets().OpenObject(ctx, bucket.Bucket{ID: id}, name)
+		_, r, err := bucketsOf(b).OpenObject(ctx, bucket.Bucket{ID: id}, name)
 		return digestOf(r, err)
 	}
 }
 
 func (o *sampleOwner) putItem(kind organizer.CollectionKind, item string) {
 	ctx, personal, name := o.t.Context(), o.account(o.box).PersonalSpace, "item"+kind.FileExtension()
-	collections, err := o.box.Organizer().Collections(ctx, o.open(o.box, personal), kind)
+	collections, err := organizerOf(o.box).Collections(ctx, o.open(o.box, personal), kind)
 	must(o.t, err)
-	o.noteWrite(o.box.Organizer().Put(ctx, o.open(o.box, personal), collections[0], name, []byte(strings.ReplaceAll(item, "\n", "\r\n")), organizer.Preconditions{}))
+	o.noteWrite(organizerOf(o.box).Put(ctx, o.open(o.box, personal), collections[0], name, []byte(strings.ReplaceAll(item, "\n", "\r\n")), organizer.Preconditions{}))
 	o.current.state = o.fileState(personal, "/"+string(kind)+"/Personal/"+name)
 }
 
@@ -221,33 +221,33 @@ func (o *sampleOwner) createContent(k *datakind.Kind, s *kindSample) bool {
 	case datakind.Contacts:
 		o.putItem(organizer.KindAddressBook, "BEGIN:VCARD\nVERSION:3.0\nUID:1\nFN:Ben\nNOTE:"+o.body()+"\nEND:VCARD\n")
 	case datakind.Albums:
-		a, err := o.box.Albums().CreateAlbum(ctx, o.id, album.CreateOptions{Title: "Album", IsSharedFolder: true})
+		a, err := albumsOf(o.box).CreateAlbum(ctx, o.id, album.CreateOptions{Title: "Album", IsSharedFolder: true})
 		o.putFile(o.share(a.ID, err), "/file", o.body())
 	case datakind.FolderShares:
 		o.shareFolder(s)
 	case datakind.LibraryShares:
 		member := o.shareMember()
-		must(o.t, o.box.Albums().ShareLibrary(ctx, o.id, member, time.Time{}))
+		must(o.t, albumsOf(o.box).ShareLibrary(ctx, o.id, member, time.Time{}))
 		s.ref, s.state = o.shareRef(circlestate.Share{Space: personal}, member), func(b *appliancetest.Box) string {
-			list, _ := b.Albums().LibrariesFrom(o.id)
+			list, _ := albumsOf(b).LibrariesFrom(o.id)
 			return stateIf(len(list) == 1, "shared")
 		}
 	case datakind.Sites:
-		w, err := o.box.Sites().Create(ctx, o.id, site.CreateOptions{Title: o.login + " site"})
+		w, err := sitesOf(o.box).Create(ctx, o.id, site.CreateOptions{Title: o.login + " site"})
 		o.putFile(o.share(w.ID, err), site.PublicDir+"/index.html", o.body())
 	case datakind.Buckets:
-		b, err := o.box.Buckets().Create(ctx, o.id, o.login+"-bucket", false)
+		b, err := bucketsOf(o.box).Create(ctx, o.id, o.login+"-bucket", false)
 		o.putObject(o.share(b.ID, err), o.body())
 	case datakind.BucketHistory:
-		protected, err := o.box.Buckets().Create(ctx, o.id, o.login+"-protected", true)
+		protected, err := bucketsOf(o.box).Create(ctx, o.id, o.login+"-protected", true)
 		o.putObject(o.share(protected.ID, err), o.body())
 		o.putObject(protected.ID, "new")
 		s.state = func(b *appliancetest.Box) string {
-			stats, _ := b.Buckets().Stats(ctx, protected)
+			stats, _ := bucketsOf(b).Stats(ctx, protected)
 			return stateIf(stats.RetainedBytes > sampleBytes, "has history")
 		}
 	case datakind.Services:
-		w, err := o.box.Services().Create(ctx, o.id, o.serviceName(), service.Change{})
+		w, err := servicesOf(o.box).Create(ctx, o.id, o.serviceName(), service.Change{})
 		o.putObject(o.share(w.ID, err), o.body())
 	case datakind.Programs:
 		o.installProgram(s)
@@ -288,9 +288,9 @@ func (o *sampleOwner) shareFolder(s *kindSample) {
 	ctx, member := o.t.Context(), o.shareMember()
 	_, err := o.open(o.box, o.account(o.box).PersonalSpace).Mkdir(ctx, "/shared", space.WriteOptions{})
 	must(o.t, err)
-	a, err := o.box.Albums().ShareFolder(ctx, o.id, "/shared", []circlestate.SpaceMember{{Account: member, Permission: circlestate.PermissionAdd, CanEdit: true}})
+	a, err := albumsOf(o.box).ShareFolder(ctx, o.id, "/shared", []circlestate.SpaceMember{{Account: member, Permission: circlestate.PermissionAdd, CanEdit: true}})
 	must(o.t, err)
-	o.noteWrite(o.box.Albums().FS(a, member).Put(ctx, "/file", strings.NewReader(o.body()), space.PutOptions{}))
+	o.noteWrite(albumsOf(o.box).FS(a, member).Put(ctx, "/file", strings.NewReader(o.body()), space.PutOptions{}))
 	s.ref, s.state = o.shareRef(*a.Share, member), func(b *appliancetest.Box) string {
 		files, err := b.Space(ctx, member, a.SpaceName)
 		if err != nil {
@@ -309,13 +309,13 @@ func (o *sampleOwner) serviceName() string { return o.login + "-wiki" }
 // createLink creates a share link, which works if visitors can open it and its address can be shown.
 func (o *sampleOwner) createLink(id ident.ShardID, path string) {
 	ctx, s := o.t.Context(), o.current
-	link, err := o.box.ShareLinks().Create(ctx, o.id, sharelink.CreateOptions{Space: spaceRecord(o.t, o.box, id).Name, Path: path, Settings: sharelink.Settings{AllowView: true}})
+	link, err := shareLinksOf(o.box).Create(ctx, o.id, sharelink.CreateOptions{Space: spaceRecord(o.t, o.box, id).Name, Path: path, Settings: sharelink.Settings{AllowView: true}})
 	must(o.t, err)
-	s.trace, _ = o.box.ShareLinks().URLKey(link)
+	s.trace, _ = shareLinksOf(o.box).URLKey(link)
 	s.ref = circlestate.CredentialRef{Kind: circlestate.CredLink, Account: o.id, ID: link.KeyHash[:]}
 	s.state = func(b *appliancetest.Box) string {
-		_, hasAddress := b.ShareLinks().URLKey(link)
-		return stateIf(worksIf(b.ShareLinks().Open(ctx, s.trace)) != "", fmt.Sprint("opens, address known: ", hasAddress))
+		_, hasAddress := shareLinksOf(b).URLKey(link)
+		return stateIf(worksIf(shareLinksOf(b).Open(ctx, s.trace)) != "", fmt.Sprint("opens, address known: ", hasAddress))
 	}
 }
 
@@ -351,25 +351,25 @@ func (o *sampleOwner) createCredential(k *datakind.Kind, s *kindSample) bool {
 	case datakind.AccessKeys:
 		key := newBucketKey(o.t, o.box, o.id, bucket.KeyOptions{})
 		s.trace, s.state = key.Secret, func(b *appliancetest.Box) string {
-			if found, err := b.Buckets().LookupKey(ctx, key.ID); !found.IsExposed {
+			if found, err := bucketsOf(b).LookupKey(ctx, key.ID); !found.IsExposed {
 				return worksIf(nil, err)
 			}
 			return string(datakind.HomeOnly)
 		}
 	case datakind.RunnerTokens:
-		_, s.trace, err = o.box.Services().AddRunner(ctx, o.id, o.serviceName(), "")
+		_, s.trace, err = servicesOf(o.box).AddRunner(ctx, o.id, o.serviceName(), "")
 		s.state = func(b *appliancetest.Box) string {
-			_, _, err := b.Services().AuthenticateRunner(s.trace)
+			_, _, err := servicesOf(b).AuthenticateRunner(s.trace)
 			return worksIf(nil, err)
 		}
 	case datakind.MetricsPasswords:
-		s.trace, err = o.box.AlertNotifier().CreateMetricsKey(ctx, o.id)
-		s.state = func(b *appliancetest.Box) string { return stateIf(b.AlertNotifier().HasMetricsKey(o.id), "stored") }
+		s.trace, err = o.box.Core().Alerts.CreateMetricsKey(ctx, o.id)
+		s.state = func(b *appliancetest.Box) string { return stateIf(b.Core().Alerts.HasMetricsKey(o.id), "stored") }
 	case datakind.ServiceEmails: // choosing an address needs a mail server, so the sample stores the result
 		id := o.samples[datakind.Services].space
-		err = o.box.Gateway().Vault.Put(ctx, vault.AccountValueName(o.id, "service-email"), testkit.Value(json.Marshal(map[ident.ShardID]string{id: s.trace + "@example.org"})))
+		err = o.box.Core().Gateway.Vault.Put(ctx, vault.AccountValueName(o.id, "service-email"), testkit.Value(json.Marshal(map[ident.ShardID]string{id: s.trace + "@example.org"})))
 		s.state = func(b *appliancetest.Box) string {
-			chosen, _ := email.New(email.Config{Vault: b.Gateway().Vault}).Chosen(o.id)
+			chosen, _ := email.New(email.Config{Vault: b.Core().Gateway.Vault}).Chosen(o.id)
 			return chosen[id]
 		}
 	case datakind.Invitations:
@@ -388,7 +388,7 @@ func (o *sampleOwner) createCredential(k *datakind.Kind, s *kindSample) bool {
 		err = h.edit(o.box, func(p *circlestate.Program) { p.Env = append(p.Env, secretVariable("KEY", s.trace)) })
 		s.state = h.environment
 	case datakind.ClientSecrets:
-		s.trace, err = o.box.Services().ResetClientSecret(ctx, o.id, o.serviceName())
+		s.trace, err = servicesOf(o.box).ResetClientSecret(ctx, o.id, o.serviceName())
 		s.state = func(b *appliancetest.Box) string {
 			refusal := oidcClient{o.t, o.serviceName(), s.trace}.redeem(b, "no such code").Error
 			return stateIf(refusal == "invalid_grant", "authenticates")
@@ -402,8 +402,8 @@ func (o *sampleOwner) createCredential(k *datakind.Kind, s *kindSample) bool {
 // server, a DNS provider or a certificate authority.
 func (o *sampleOwner) putVaultValue(dir string) {
 	name := dir + "/" + o.current.trace
-	must(o.t, o.box.Gateway().Vault.Put(o.t.Context(), name, []byte(o.current.trace)))
-	o.current.state = func(b *appliancetest.Box) string { value, _ := b.Gateway().Vault.Get(name); return string(value) }
+	must(o.t, o.box.Core().Gateway.Vault.Put(o.t.Context(), name, []byte(o.current.trace)))
+	o.current.state = func(b *appliancetest.Box) string { value, _ := b.Core().Gateway.Vault.Get(name); return string(value) }
 }
 
 // sealedState describes the sealed values below a name.
@@ -424,24 +424,24 @@ func (o *sampleOwner) createCircleSetting(k *datakind.Kind, s *kindSample) bool 
 	switch k {
 	case datakind.DeviceSettings:
 		name := vault.AccountValueName(o.id, "device-settings")
-		must(o.t, o.box.Gateway().Vault.Put(ctx, name, fmt.Appendf(nil, `{%q:{"answered":true,"deletes":true}}`, s.trace)))
+		must(o.t, o.box.Core().Gateway.Vault.Put(ctx, name, fmt.Appendf(nil, `{%q:{"answered":true,"deletes":true}}`, s.trace)))
 		s.state = func(b *appliancetest.Box) string {
-			settings, _ := b.Gateway().Vault.Get(name)
+			settings, _ := b.Core().Gateway.Vault.Get(name)
 			return string(settings)
 		}
 	case datakind.AlertSettings:
-		must(o.t, o.box.AlertNotifier().SetEmailAddress(ctx, o.id, s.trace+"@example.org"))
-		s.state = func(b *appliancetest.Box) string { to, _ := b.AlertNotifier().Contact(o.id); return to.EmailAddress }
+		must(o.t, o.box.Core().Alerts.SetEmailAddress(ctx, o.id, s.trace+"@example.org"))
+		s.state = func(b *appliancetest.Box) string { to, _ := b.Core().Alerts.Contact(o.id); return to.EmailAddress }
 	case datakind.PublicBuckets:
 		id := o.samples[datakind.Buckets].space
-		must(o.t, o.box.Buckets().SetPublic(ctx, o.id, spaceRecord(o.t, o.box, id).Name, []string{s.trace}, true))
+		must(o.t, bucketsOf(o.box).SetPublic(ctx, o.id, spaceRecord(o.t, o.box, id).Name, []string{s.trace}, true))
 		s.ref = circlestate.CredentialRef{Kind: circlestate.CredPublicBucket, Account: o.id, ID: append(binary.BigEndian.AppendUint64(nil, uint64(id)), o.box.ID()...)}
 		s.state = func(b *appliancetest.Box) string {
 			return strings.Join(spaceRecord(o.t, b, id).Bucket.PublicPrefixes, " ")
 		}
 	case datakind.Domains:
 		id := o.samples[datakind.Sites].space
-		must(o.t, o.box.Sites().AddDomain(ctx, o.id, spaceRecord(o.t, o.box, id).Name, s.trace+".example"))
+		must(o.t, sitesOf(o.box).AddDomain(ctx, o.id, spaceRecord(o.t, o.box, id).Name, s.trace+".example"))
 		s.state = func(b *appliancetest.Box) string { return strings.Join(spaceRecord(o.t, b, id).Site.Domains, " ") }
 	case datakind.SigningKey: // the circle creates it for the first service
 		s.state = func(b *appliancetest.Box) string {
@@ -454,7 +454,7 @@ func (o *sampleOwner) createCircleSetting(k *datakind.Kind, s *kindSample) bool 
 		o.putVaultValue("certs")
 		stored := s.state
 		s.state = func(b *appliancetest.Box) string {
-			generation, _ := b.Gateway().Vault.Get("domain/rotated")
+			generation, _ := b.Core().Gateway.Vault.Get("domain/rotated")
 			return stateIf(stored(b) != "", "generation "+string(generation))
 		}
 	case datakind.PublicName:
@@ -462,11 +462,11 @@ func (o *sampleOwner) createCircleSetting(k *datakind.Kind, s *kindSample) bool 
 	case datakind.MailServer:
 		o.putVaultValue("mail")
 	case datakind.Backups:
-		_, err := o.box.Backups().Add(ctx, backup.Target{Kind: backup.Disk, Name: s.trace, VolumeID: s.trace})
+		_, err := backupsOf(o.box).Add(ctx, backup.Target{Kind: backup.Disk, Name: s.trace, VolumeID: s.trace})
 		must(o.t, err)
 		s.state = func(b *appliancetest.Box) string {
-			code, _ := b.Backups().Code(o.id)
-			return stateIf(len(b.Backups().Targets()) > 0, string(code))
+			code, _ := backupsOf(b).Code(o.id)
+			return stateIf(len(backupsOf(b).Targets()) > 0, string(code))
 		}
 	case datakind.RecoveryCode: // a stand-in beside the records of package disklock
 		o.propose(circlestate.Command{PutSealedValue: &circlestate.PutSealedValue{Name: "lock/" + s.trace + "/code", Value: []byte(s.trace)}})

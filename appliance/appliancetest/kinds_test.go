@@ -111,7 +111,7 @@ func TestKinds_TheftReviewsClientSecretOfUnknownOrigin(t *testing.T) {
 	withDatedCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		t, mill := v.t, boxes[0]
 		id := ident.NewShardID()
-		must(t, mill.Sites().CreateSpace(t.Context(), circlestate.Space{
+		must(t, sitesOf(mill).CreateSpace(t.Context(), circlestate.Space{
 			ID: id, Name: "wiki", OwnerID: mustAccountID(t, mill, "robin"), Bucket: &circlestate.Bucket{},
 			Site: &circlestate.Site{Service: &circlestate.Service{ClientSecretHash: [32]byte{1}}},
 		}))
@@ -257,7 +257,7 @@ func TestKinds_Quota(t *testing.T) {
 				t.Errorf("%s: want %q, but it uses %d bytes, and the error under a quota is %v", k.Name, k.Quota, used, err)
 			}
 		}
-		must(t, box.Buckets().SoftDelete(t.Context(), free.id, "sam-bucket"))
+		must(t, bucketsOf(box).SoftDelete(t.Context(), free.id, "sam-bucket"))
 		box.LoggedInBrowser("sam").Get("/storage").WantNo("kim-", "@retained.incomplete").WantText(
 			"@storage.bucket|name=sam-wiki", "@storage.bucket.objects|bytes=4.0 kB", "@storage.bucket.history|bytes=4.0 kB", "@storage.bucket.deleted|bytes=4.0 kB")
 	})

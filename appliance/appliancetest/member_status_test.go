@@ -23,7 +23,7 @@ func shareWithEditors(t *testing.T, box *appliancetest.Box, owner, path string, 
 	for _, login := range editors {
 		members = append(members, circlestate.SpaceMember{Account: mustAccountID(t, box, login), Permission: circlestate.PermissionAdd, CanEdit: true})
 	}
-	return testkit.Value(box.Albums().ShareFolder(t.Context(), mustAccountID(t, box, owner), path, members)).SpaceName
+	return testkit.Value(albumsOf(box).ShareFolder(t.Context(), mustAccountID(t, box, owner), path, members)).SpaceName
 }
 
 // TestMemberStatus_CoversUploadsUntilTheMemberDismissesTheirLoss follows a member's upload that does
@@ -39,7 +39,7 @@ func TestMemberStatus_CoversUploadsUntilTheMemberDismissesTheirLoss(t *testing.T
 		rewindFiles{t, testkit.Value(oak.Space(t.Context(), zoeID, share))}.mustPut("/thesis.bin", string(randomBytes(1, 16<<20)))
 		oak.LoggedInBrowser("zoe").Get("/").WantNo("@calm.safe")
 		time.Sleep(20 * time.Second)
-		must(t, oak.Albums().SetMemberPermission(t.Context(), mustAccountID(t, oak, "ada"), share, circlestate.SpaceMember{Account: zoeID}))
+		must(t, albumsOf(oak).SetMemberPermission(t.Context(), mustAccountID(t, oak, "ada"), share, circlestate.SpaceMember{Account: zoeID}))
 		for _, box := range boxes {
 			box.LoggedInBrowser("zoe").Get("/").WantText("@calm.shared").WantNo("@calm.safe")
 			box.LoggedInBrowser("zoe").Get("/storage").WantText("@storage.backup.waiting")

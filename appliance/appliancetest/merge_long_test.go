@@ -61,7 +61,7 @@ func TestMerge_CircleOfThreeHouses(t *testing.T) {
 		pond.Start()
 		pond.LoggedInBrowser("dora").WaitForText("/", "Your circle has merged into Hens")
 		w.WaitUntil("it is let in", time.Minute, func() bool {
-			return mill.RejoinManager().Approve(t.Context(), pond.ID()) == nil || hill.RejoinManager().Approve(t.Context(), pond.ID()) == nil
+			return mill.Core().Rejoin.Approve(t.Context(), pond.ID()) == nil || hill.Core().Rejoin.Approve(t.Context(), pond.ID()) == nil
 		})
 		restartIntoMergedCircle(w, pond, oak)
 		oak.WaitForFile("dora", "/alone.txt", []byte("waits in a journal"), 2*time.Minute)
@@ -76,7 +76,7 @@ func TestMerge_KeeperCancelsAfterTimeout(t *testing.T) {
 		oak := startBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine())
 		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Ducks", "bert", w.Net.AddMachine())
 		requestMerge(w, mill, oak, oak.CreateTicket(), "yes")
-		for mill.MergeCoordinator().Status().Stage != circlemerge.StageTransferring {
+		for mergeCoordinatorOf(mill).Status().Stage != circlemerge.StageTransferring {
 			time.Sleep(5 * time.Millisecond)
 		}
 		oak.Destroy()

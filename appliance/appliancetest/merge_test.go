@@ -31,7 +31,7 @@ import (
 // no boxes yet.
 func withWebEnv(t *testing.T, scenario func(t *testing.T, w *appliancetest.Env)) {
 	synctest.Test(t, func(t *testing.T) {
-		scenario(t, appliancetest.New(t, appliancetest.Config{EnableWebUI: true, NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}}))
+		scenario(t, newSimulation(t, appliancetest.Config{EnableWebUI: true, NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}}))
 	})
 }
 
@@ -80,7 +80,7 @@ func requestMerge(w *appliancetest.Env, applicant, target *appliancetest.Box, in
 	if pictures.FindString(targetPage.Body) != applicantPictures {
 		w.T.Errorf("other pictures at %s than %s", target.Name, applicantPictures)
 	}
-	for _, l := range applicant.MergeCoordinator().Status().PendingMerge.Preview.RenamedLogins {
+	for _, l := range mergeCoordinatorOf(applicant).Status().PendingMerge.Preview.RenamedLogins {
 		targetPage.WantText("the person joining will log in as " + l.NewName)
 	}
 	if robin, err := target.Circle().Account("robin"); err == nil {
@@ -147,7 +147,7 @@ func TestMerge_ResolvesNameConflictsAndKeepsData(t *testing.T) {
 		bert.PostForm("/circle/join", "ticket", invite).WantText("Merge Ducks into Hens", "The merged circle will be called Hens", "Robin Duck will log in as robin2",
 			"The house Home will be renamed Home 2", "Keepers in their circle: The person ada")
 		bert.PostForm("/circle/join/ask", "ticket", invite, "password", "not his password").WantText("Merge Ducks into Hens")
-		if len(oak.MergeCoordinator().Applicants()) > 0 || mill.MergeCoordinator().Status().Stage != circlemerge.StageNone {
+		if len(mergeCoordinatorOf(oak).Applicants()) > 0 || mergeCoordinatorOf(mill).Status().Stage != circlemerge.StageNone {
 			t.Fatal("somebody is asked without a keeper's word")
 		}
 		requestMerge(w, mill, oak, invite, "no")
@@ -201,7 +201,7 @@ func TestMerge_SurvivesPowerCuts(t *testing.T) {
 		oak := startBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine())
 		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Ducks", "bert", w.Net.AddMachine())
 		requestMerge(w, mill, oak, oak.CreateTicket(), "yes")
-		for mill.MergeCoordinator().Status().Stage != circlemerge.StageTransferring {
+		for mergeCoordinatorOf(mill).Status().Stage != circlemerge.StageTransferring {
 			time.Sleep(5 * time.Millisecond)
 		}
 		oak.Crash()

@@ -24,7 +24,7 @@ func TestNextcloud_MountsFolderShares(t *testing.T) {
 		}
 		c.oak.MustWrite("ada", "/Recipes/Cakes/apple.txt", []byte("apples"))
 		share := func(dir string, canEdit bool) {
-			_, err := c.oak.Albums().ShareFolder(t.Context(), ada, dir, []circlestate.SpaceMember{{Account: zoe, Permission: circlestate.PermissionAdd, CanEdit: canEdit}})
+			_, err := albumsOf(c.oak).ShareFolder(t.Context(), ada, dir, []circlestate.SpaceMember{{Account: zoe, Permission: circlestate.PermissionAdd, CanEdit: canEdit}})
 			must(t, err)
 		}
 		const cakes, apple = "/Recipes (ada)/Cakes/", "/Recipes (ada)/Cakes/apple.txt"

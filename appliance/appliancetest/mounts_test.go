@@ -47,7 +47,7 @@ func (d desktopClient) mustRequest(status int, box *appliancetest.Box, method, p
 		r.AddCookie(c)
 	}
 	w := httptest.NewRecorder()
-	box.NextcloudHandler().Middleware(http.NotFoundHandler()).ServeHTTP(w, r)
+	nextcloudOf(box).Middleware(http.NotFoundHandler()).ServeHTTP(w, r)
 	if d.jar.SetCookies(r.URL, w.Result().Cookies()); w.Code != status {
 		d.t.Fatalf("%s %s at %s: %d, want %d: %s", method, p, box.Name, w.Code, status, w.Body)
 	}
@@ -85,12 +85,12 @@ func TestNextcloud_MountsAlbumsAsFolders(t *testing.T) {
 		c.WaitSettled()
 		jar, _ := cookiejar.New(nil) // never fails
 		app, ada, zoe := desktopClient{t, jar}, lookUpAccountID(t, c.oak, "ada"), lookUpAccountID(t, c.oak, "zoe")
-		wedding, err := c.oak.Albums().CreateAlbum(t.Context(), ada, album.CreateOptions{Title: "Wedding", Members: []circlestate.SpaceMember{{Account: zoe, Permission: circlestate.PermissionAdd}}})
+		wedding, err := albumsOf(c.oak).CreateAlbum(t.Context(), ada, album.CreateOptions{Title: "Wedding", Members: []circlestate.SpaceMember{{Account: zoe, Permission: circlestate.PermissionAdd}}})
 		must(t, err)
 		app.exerciseAlbum(c)
 
 		before := app.listFolder(c.mill, "/")
-		must(t, c.oak.Albums().SetMemberPermission(t.Context(), ada, wedding.SpaceName, circlestate.SpaceMember{Account: zoe, Permission: circlestate.PermissionView}))
+		must(t, albumsOf(c.oak).SetMemberPermission(t.Context(), ada, wedding.SpaceName, circlestate.SpaceMember{Account: zoe, Permission: circlestate.PermissionView}))
 		if now := app.listFolder(c.mill, "/"); now["/"]["getetag"] == before["/"]["getetag"] || now["/Wedding (ada)/"]["permissions"] != "SGNV" {
 			t.Errorf("with a smaller right: %v, before %v", now, before)
 		}
@@ -152,7 +152,7 @@ func (d desktopClient) checkListingsOmitNoAlbum(c threeHouseEnv, ada, zoe ident.
 
 	c.hill.Stop()
 	time.Sleep(20 * time.Second)
-	_, err = c.oak.Albums().CreateAlbum(t.Context(), ada, album.CreateOptions{Title: "Later", Members: members})
+	_, err = albumsOf(c.oak).CreateAlbum(t.Context(), ada, album.CreateOptions{Title: "Later", Members: members})
 	must(t, err)
 	time.Sleep(time.Second)
 	start := time.Now()

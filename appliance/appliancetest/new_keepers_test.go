@@ -14,7 +14,7 @@ import (
 // "LOGIN at HOUSE".
 func wantNewKeepers(t *testing.T, b *appliancetest.Box, reader string, after time.Time, want ...string) {
 	t.Helper()
-	list, err := b.StatusMonitor().NewKeepers(mustAccountID(t, b, reader), after)
+	list, err := b.Core().Status.NewKeepers(mustAccountID(t, b, reader), after)
 	testkit.Must(t, err)
 	accounts, err := b.Circle().Accounts()
 	testkit.Must(t, err)

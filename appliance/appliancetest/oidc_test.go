@@ -40,9 +40,9 @@ func newOIDCClient(v webCircleEnv, name string) oidcClient {
 	t, box := v.t, v.Boxes()[0]
 	v.WaitSettled()
 	anna := mustAccountID(t, box, "anna")
-	_, err := box.Services().Create(t.Context(), anna, name, service.Change{Audience: service.AudienceCircle, RedirectURIs: []string{wikiCallback}})
+	_, err := servicesOf(box).Create(t.Context(), anna, name, service.Change{Audience: service.AudienceCircle, RedirectURIs: []string{wikiCallback}})
 	must(t, err)
-	secret, err := box.Services().ResetClientSecret(t.Context(), anna, name)
+	secret, err := servicesOf(box).ResetClientSecret(t.Context(), anna, name)
 	must(t, err)
 	time.Sleep(15 * time.Second) // the other boxes receive the service and the signing key
 	return oidcClient{t, name, secret}
@@ -326,7 +326,7 @@ func (c oidcClient) checkTokenErrors(robin *appliancetest.Browser, other oidcCli
 func (c oidcClient) checkRevocation(robin *appliancetest.Browser) {
 	box := robin.TargetBox
 	token := c.redeem(box, c.callback(c.authorize(robin), "code")).AccessToken
-	must(c.t, box.Services().Update(c.t.Context(), mustAccountID(c.t, box, "anna"), c.id, service.Change{Audience: service.AudienceManagers}))
+	must(c.t, servicesOf(box).Update(c.t.Context(), mustAccountID(c.t, box, "anna"), c.id, service.Change{Audience: service.AudienceManagers}))
 	c.userInfo(box, token).WantText("invalid_token")
 	c.authorize(robin).WantText("@oidc.denied.text")
 	c.wantError("not a manager", c.callback(c.authorize(robin, "prompt", "none"), "error"), "access_denied")

@@ -31,7 +31,7 @@ func newPublicClient(v webCircleEnv, name string) oidcClient {
 
 func (c oidcClient) update(box *appliancetest.Box, change service.Change) {
 	c.t.Helper()
-	must(c.t, box.Services().Update(c.t.Context(), mustAccountID(c.t, box, "anna"), c.id, change))
+	must(c.t, servicesOf(box).Update(c.t.Context(), mustAccountID(c.t, box, "anna"), c.id, change))
 }
 
 func loggedInSession(t *testing.T, box *appliancetest.Box, login string) *appliancetest.Browser {
@@ -106,12 +106,12 @@ func TestOIDC_TokensEndAtEveryHouse(t *testing.T) {
 			}},
 			{"a new secret", func(tokenResponse) {
 				var err error
-				wiki.secret, err = mill.Services().ResetClientSecret(ctx, anna, "wiki")
+				wiki.secret, err = servicesOf(mill).ResetClientSecret(ctx, anna, "wiki")
 				must(t, err)
 			}},
 			{"removing and restoring the service", func(tokenResponse) {
-				must(t, mill.Services().Remove(ctx, anna, "wiki"))
-				must(t, mill.Services().Restore(ctx, anna, "wiki"))
+				must(t, servicesOf(mill).Remove(ctx, anna, "wiki"))
+				must(t, servicesOf(mill).Restore(ctx, anna, "wiki"))
 			}},
 			{"logging out everywhere", func(tokenResponse) { robin.PostForm("/me/elsewhere") }},
 			{"a password reset", func(tokenResponse) {
@@ -238,7 +238,7 @@ func (c oidcClient) checkScopes(robin *appliancetest.Browser) {
 // checkOlderService gives the service the record that it had at format level 3.
 func (c oidcClient) checkOlderService(robin *appliancetest.Browser) {
 	box := robin.TargetBox
-	s, err := box.Services().ByName(c.id)
+	s, err := servicesOf(box).ByName(c.id)
 	must(c.t, err)
 	var record circlestate.Space
 	must(c.t, box.RaftNode().ViewCircleState(func(v circlestate.View) error {
@@ -315,7 +315,7 @@ func TestOIDC_RealEmailAddress(t *testing.T) {
 	testtier.LongOnly(t)
 	synctest.Test(t, func(t *testing.T) {
 		server := &fakeMailServer{}
-		v := webCircleEnv{appliancetest.New(t, appliancetest.Config{EnableWebUI: true, SendMail: server.send}), t}
+		v := webCircleEnv{newSimulation(t, appliancetest.Config{EnableWebUI: true, SendMail: server.send}), t}
 		box := startBoxWithCircle(v.Env, "mill", "Mill Lane", "Henhouse", "anna", v.Net.AddMachine())
 		box.AddAccount("robin")
 		wiki, forum, robin, anna := newOIDCClient(v, "wiki"), newOIDCClient(v, "forum"), loggedInSession(t, box, "robin"), loggedInSession(t, box, "anna")
@@ -335,7 +335,7 @@ func TestOIDC_RealEmailAddress(t *testing.T) {
 
 		robin.Get("/me/services").WantText("@oidc.email.no-server")
 		share(robin, "wiki", "robin@example.org").WantStatus(422).WantText("@activity.email.no-server")
-		must(t, box.AlertNotifier().SetMailServer(t.Context(), mustAccountID(t, box, "anna"), mail.Server{Host: "smtp.example.org", FromAddress: "box@example.org"}))
+		must(t, box.Core().Alerts.SetMailServer(t.Context(), mustAccountID(t, box, "anna"), mail.Server{Host: "smtp.example.org", FromAddress: "box@example.org"}))
 		for address, want := range map[string]string{
 			"robin": "@tell.wrong.address", "röbin@example.org": "@tell.wrong.address", "anna@HENS.test.": "@tell.wrong.address", "anna@HENS.test": "@oidc.email.reserved",
 			"a@wiki.hens.test": "@oidc.email.reserved", string(mustAccountID(t, box, "anna")) + "@former.example": "@oidc.email.reserved",

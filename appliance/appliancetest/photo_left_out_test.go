@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/circle/spaceprovider"
 	"redhen/appliance/files/rewind"
 	"redhen/appliance/files/space"
 	"redhen/provision/testtier/testkit"
@@ -68,7 +67,7 @@ func TestRewind_GivesAPartnerNothingBack(t *testing.T) {
 		e.move(e.own, "/Photos/beach.jpg", "/Photos/Sisters/renamed.jpg")
 		e.wantShared("renamed")
 
-		sp := testkit.Value(spaceprovider.New(e.box.RaftNode(), e.box.ID(), nil).NewRewindService().Open(e.adaID, "ada"))
+		sp := testkit.Value(e.box.Core().Spaces.NewRewindService().Open(e.adaID, "ada"))
 		result := testkit.Value(sp.Rewind(t.Context(), request, func(int, int) {}))
 		if w := result.Withheld; w.Hidden.Count != 1 || w.Moved.Count != 2 {
 			t.Errorf("the rewind withholds %+v", w)

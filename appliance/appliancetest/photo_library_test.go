@@ -41,8 +41,8 @@ func withLibraryEnv(t *testing.T, fn func(*testing.T, libraryEnv)) {
 		}
 		testkit.Value(e.own.EnsureFolder(t.Context(), "/Photos/Sisters"))
 		wren := circlestate.SpaceMember{Account: mustAccountID(t, e.box, "wren"), Permission: circlestate.PermissionAdd, CanEdit: true}
-		share := testkit.Value(e.box.Albums().ShareFolder(t.Context(), e.adaID, "/Photos/Sisters", []circlestate.SpaceMember{wren}))
-		e.wrens = testkit.Value(e.box.Albums().UserFS(wren.Account, share.SpaceName))
+		share := testkit.Value(albumsOf(e.box).ShareFolder(t.Context(), e.adaID, "/Photos/Sisters", []circlestate.SpaceMember{wren}))
+		e.wrens = testkit.Value(albumsOf(e.box).UserFS(wren.Account, share.SpaceName))
 		fn(t, e)
 	})
 }
@@ -127,7 +127,7 @@ func TestLibrary_LeavesOutWhatMembersAdd(t *testing.T) {
 		e.move(e.wrens, "/saved.tmp", "/saved.jpg")
 		e.put(e.wrens, "/own-edited.jpg", libraryPhoto(13))
 		e.put(e.own, "/Photos/Sisters/scan.jpg", libraryPhoto(14))
-		must(t, e.box.PhotoLibrary().SetRotation(t.Context(), e.wrens, "/own.jpg", 1))
+		must(t, photoLibraryOf(e.box).SetRotation(t.Context(), e.wrens, "/own.jpg", 1))
 		e.ada.Get("/photo/ada/Photos/Sisters/scan.jpg").WantHTML(`href="/files/ada/Photos/Sisters?at=scan.jpg"`)
 		e.ada.PostForm("/photo/ada/Photos/Sisters/scan.jpg", "what", "caption", "caption", "Week 20").WantText("Week 20")
 		e.move(e.own, "/Photos/Sisters/scan.jpg", "/Photos/scan.jpg")
@@ -220,7 +220,7 @@ func TestPartner_FromAnEarlierReleaseIsReviewedOnce(t *testing.T) {
 	withLibraryEnv(t, func(t *testing.T, e libraryEnv) {
 		e.put(e.own, "/Documents/payslip.jpg", libraryPhoto(1))
 		e.put(e.wrens, "/scan.jpg", libraryPhoto(2))
-		must(t, e.box.Albums().ShareLibrary(t.Context(), e.adaID, e.bertID, time.Time{}))
+		must(t, albumsOf(e.box).ShareLibrary(t.Context(), e.adaID, e.bertID, time.Time{}))
 		e.wantShared("payslip")
 		e.ada.Get("/").Click("@partner.review.do").WantHTML(`value="all" checked`, "payslip.jpg")
 		e.ada.Get("/").Submit("@partner.review.keep").WantText("@partner.review.kept").WantNo("@partner.review.do")

@@ -19,11 +19,11 @@ func loadThumbnails(t *testing.T, box *appliancetest.Box) (thumbnails int, took 
 	t.Helper()
 	fs := openZoeSpace(t, box)
 	start := time.Now()
-	order, err := box.PhotoLibrary().LoadTimeline(t.Context(), fs)
+	order, err := photoLibraryOf(box).LoadTimeline(t.Context(), fs)
 	must(t, err)
 	for i := range order.Len() {
 		if p := order.At(i); p.HasThumbnail && p.Width > 0 {
-			jpeg, final, err := box.PhotoLibrary().Thumbnail(t.Context(), fs, p.Path)
+			jpeg, final, err := photoLibraryOf(box).Thumbnail(t.Context(), fs, p.Path)
 			if err != nil || !final || len(jpeg) == 0 {
 				t.Fatalf("%s at %s: final %v: %v", p.Path, box.Name, final, err)
 			}
@@ -49,13 +49,13 @@ func TestThumbnails_CreatedOnceAndSurviveBoxLoss(t *testing.T) {
 		}
 		c.hill.MustWrite("zoe", "/film.webm", []byte("no box decodes it"))
 		time.Sleep(15 * time.Second)
-		if oak, mill, hill := c.oak.PhotoLibrary().GeneratedThumbnailCount(), c.mill.PhotoLibrary().GeneratedThumbnailCount(), c.hill.PhotoLibrary().GeneratedThumbnailCount(); oak != 0 || mill != 1 || hill != 4 {
+		if oak, mill, hill := photoLibraryOf(c.oak).GeneratedThumbnailCount(), photoLibraryOf(c.mill).GeneratedThumbnailCount(), photoLibraryOf(c.hill).GeneratedThumbnailCount(); oak != 0 || mill != 1 || hill != 4 {
 			t.Errorf("oak tried %d, mill %d, hill %d; want each what it took", oak, mill, hill)
 		}
-		if _, _, err := c.oak.PhotoLibrary().Thumbnail(t.Context(), openZoeSpace(t, c.oak), "/film.webm"); !errors.Is(err, photolib.ErrNoThumbnail) {
+		if _, _, err := photoLibraryOf(c.oak).Thumbnail(t.Context(), openZoeSpace(t, c.oak), "/film.webm"); !errors.Is(err, photolib.ErrNoThumbnail) {
 			t.Errorf("the film: %v", err)
 		}
-		must(t, c.hill.PhotoLibrary().UploadThumbnail(t.Context(), openZoeSpace(t, c.hill), "/film.webm", bytes.NewReader(phototest.Photo{}.JPEG())))
+		must(t, photoLibraryOf(c.hill).UploadThumbnail(t.Context(), openZoeSpace(t, c.hill), "/film.webm", bytes.NewReader(phototest.Photo{}.JPEG())))
 
 		c.hill.Destroy()
 		c.oak.Stop()
@@ -65,7 +65,7 @@ func TestThumbnails_CreatedOnceAndSurviveBoxLoss(t *testing.T) {
 				t.Errorf("after the fire %s has %d prints after %v", box.Name, thumbnails, took)
 			}
 		}
-		if made := c.oak.PhotoLibrary().GeneratedThumbnailCount(); made != 0 {
+		if made := photoLibraryOf(c.oak).GeneratedThumbnailCount(); made != 0 {
 			t.Errorf("after a start %d are made again", made)
 		}
 	})

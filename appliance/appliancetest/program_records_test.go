@@ -39,7 +39,7 @@ type hostedRecords struct {
 }
 
 func createHostedRecords(t *testing.T, at *appliancetest.Box, manager ident.AccountID, name string, env ...circlestate.Variable) hostedRecords {
-	s, err := at.Services().Create(t.Context(), manager, name, service.Change{})
+	s, err := servicesOf(at).Create(t.Context(), manager, name, service.Change{})
 	must(t, err)
 	h := hostedRecords{t, name, manager, s.ID}
 	must(t, h.install(at, env...))
@@ -53,21 +53,21 @@ func (h hostedRecords) install(at *appliancetest.Box, env ...circlestate.Variabl
 }
 
 func (h hostedRecords) edit(at *appliancetest.Box, change func(*circlestate.Program)) error {
-	return at.Services().SetProgram(h.t.Context(), h.manager, h.name, func(p *circlestate.Program) error { change(p); return nil }, nil)
+	return servicesOf(at).SetProgram(h.t.Context(), h.manager, h.name, func(p *circlestate.Program) error { change(p); return nil }, nil)
 }
 
 // environment returns the program's variables, or "" after an error.
 func (h hostedRecords) environment(at *appliancetest.Box) string {
-	s, _ := at.Services().ByName(h.name)
-	env, _ := at.Services().Environment(s, map[string]string{"REDHEN_URL": "https://wiki.example"})
+	s, _ := servicesOf(at).ByName(h.name)
+	env, _ := servicesOf(at).Environment(s, map[string]string{"REDHEN_URL": "https://wiki.example"})
 	return strings.Join(env, " ")
 }
 
 // hasValidClientSecret reports whether the circle accepts the client secret that the program gets.
 func (h hostedRecords) hasValidClientSecret(at *appliancetest.Box) bool {
-	s, _ := at.Services().ByName(h.name)
+	s, _ := servicesOf(at).ByName(h.name)
 	s.Program.Args = []string{"${REDHEN_CLIENT_SECRET}"}
-	args, err := at.Services().Arguments(s, nil)
+	args, err := servicesOf(at).Arguments(s, nil)
 	return err == nil && s.MatchesClientSecret(args[0])
 }
 
@@ -120,12 +120,12 @@ func wantErrorCode(t *testing.T, err error, code string) {
 func TestProgramRecords_SettingsAndSecrets(t *testing.T) {
 	withDatedCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		t, ctx, box := v.t, v.t.Context(), boxes[0]
-		registry, robin := box.Services(), mustAccountID(t, box, "robin")
+		registry, robin := servicesOf(box), mustAccountID(t, box, "robin")
 		plain := circlestate.Variable{Name: "URL", Value: "${REDHEN_URL}/$HOME/${OTHER}"}
 		h := createHostedRecords(t, box, robin, "wiki", plain, secretVariable("KEY", "first$"))
 		want := func(secrets string) {
 			t.Helper()
-			names, _ := box.Gateway().Vault.Names("service")
+			names, _ := box.Core().Gateway.Vault.Names("service")
 			if got := h.environment(box); got != "URL=https://wiki.example/$HOME/${OTHER}"+secrets || len(names) != 1 || !h.hasValidClientSecret(box) {
 				t.Errorf("the environment is %q, want the secrets %q; the vault has %q", got, secrets, names)
 			}
@@ -176,7 +176,7 @@ func TestProgramRecords_SettingsAndSecrets(t *testing.T) {
 		want(" KEY=second")
 
 		// A program whose secrets are lost says so, and recovers when they are entered again.
-		must(t, box.Gateway().Vault.Delete(ctx, "service"))
+		must(t, box.Core().Gateway.Vault.Delete(ctx, "service"))
 		s, _ := registry.ByName("wiki")
 		_, err = registry.Environment(s, nil)
 		wantErrorCode(t, err, "hosted-secrets-lost")
@@ -201,7 +201,7 @@ func TestProgramRecords_StoreWorksAtEveryBoxAndOutlivesInstaller(t *testing.T) {
 		h := hostedRecords{t, "wiki", mustAccountID(t, boxes[0], "robin"), ident.NewShardID()}
 		replicas, err := boxes[0].RaftNode().InitialReplicas(h.id, h.manager, 1)
 		must(t, err)
-		must(t, boxes[0].Sites().CommitCommand(ctx, circlestate.Command{CreateSpace: &circlestate.SpaceSpec{Replicas: replicas, Space: circlestate.Space{
+		must(t, sitesOf(boxes[0]).CommitCommand(ctx, circlestate.Command{CreateSpace: &circlestate.SpaceSpec{Replicas: replicas, Space: circlestate.Space{
 			ID: h.id, Name: h.name, Title: h.name, OwnerID: h.manager, DesiredCopyCount: 1, Bucket: &circlestate.Bucket{}, Site: &circlestate.Site{Service: &circlestate.Service{}},
 		}}}))
 		must(t, h.install(boxes[0], secretVariable("KEY", "secret")))
@@ -382,9 +382,9 @@ func TestProgramRecords_DoubleTakeoverKeepsOneHistory(t *testing.T) {
 		must(t, h.install(oak, secretVariable("KEY", "new")))
 		mill.Start()
 		// A box that knows of the fork admits the other side without an approval.
-		v.WaitUntil("both see the fork", 5*time.Minute, func() bool { return oak.RejoinManager().Fork() != nil && mill.RejoinManager().Fork() != nil })
+		v.WaitUntil("both see the fork", 5*time.Minute, func() bool { return oak.Core().Rejoin.Fork() != nil && mill.Core().Rejoin.Fork() != nil })
 		key, err := oak.Authenticator().UnlockKeeperKey(ctx, mustAccountID(t, oak, "bela"), appliancetest.PasswordFor("bela"))
-		must(t, errors.Join(err, oak.RejoinManager().ChooseSide("Mill Lane", key)))
+		must(t, errors.Join(err, oak.Core().Rejoin.ChooseSide("Mill Lane", key)))
 		v.WaitUntil("oak gives way", 2*time.Minute, func() bool { return len(oak.Log.LinesContaining("yielding to the other side of the fork")) > 0 })
 		oak.Stop()
 		oak.Start()

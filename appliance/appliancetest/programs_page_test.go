@@ -17,6 +17,8 @@ import (
 
 	"redhen/appliance"
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/core"
+	"redhen/appliance/feature/services"
 	"redhen/appliance/feature/services/hosting"
 	"redhen/appliance/feature/services/hosting/hostingtest"
 	"redhen/appliance/feature/services/image"
@@ -45,9 +47,11 @@ type programEnv struct {
 func withProgramCircle(t *testing.T, fn func(*testing.T, programEnv)) {
 	machines := map[string]*hosting.Machine{"mill": hostingtest.NewMachine(t, "amd64", hostingtest.Files), "oak": hostingtest.NewMachine(t, "amd64", hostingtest.Files)}
 	synctest.Test(t, func(t *testing.T) {
-		e := programEnv{Env: appliancetest.New(t, appliancetest.Config{
+		e := programEnv{Env: newSimulation(t, appliancetest.Config{
 			EnableWebUI: true, NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond},
-			ModifyConfig: func(b *appliancetest.Box, cfg *appliance.Config) { cfg.HostingMachine = machines[b.Name] },
+			Features: func(b *appliancetest.Box) core.FeatureList {
+				return appliance.Features(appliance.Options{Services: services.Options{Machine: machines[b.Name]}})
+			},
 		})}
 		e.mill, e.oak = e.StartBox("mill", "Mill Lane", e.Net.AddMachine()), e.StartBox("oak", "Oak Lane", e.Net.AddMachine())
 		e.mill.CreateCircle("Henhouse", "anna")
@@ -190,7 +194,7 @@ func TestProgramPages_LoserOfTwoInstallationsChangesNothing(t *testing.T) {
 		_, err := winner(t.Context(), func(serviceapi.ProgramProgress) {})
 		must(t, err)
 		_, err = loser(t.Context(), func(serviceapi.ProgramProgress) {})
-		if s := testkit.Value(e.mill.Services().ByName("notes")); err == nil || s.AudienceName() != "managers" {
+		if s := testkit.Value(servicesOf(e.mill).ByName("notes")); err == nil || s.AudienceName() != "managers" {
 			t.Errorf("the audience is %s after the error %v", s.AudienceName(), err)
 		}
 		e.anna.Get("/buckets").WantText("@bucket.key.choose")
@@ -287,7 +291,7 @@ func TestProgramPages_RefuseWithoutLeavingAService(t *testing.T) {
 		e.anna.WaitForText("/", "@program.failed|service=notes")
 		e.anna.Get("/services/notes/progress").WantText("502").WantHTML(`value="81"`)
 		e.robin.PostMultipart("/programs", "service", "notes", "archive=a.tar", archiveOf(good)).Submit("@program.cancel").WantText("@program.cancelled")
-		if list, err := e.mill.Services().List(); err != nil || len(list) > 0 {
+		if list, err := servicesOf(e.mill).List(); err != nil || len(list) > 0 {
 			t.Fatalf("the refusals have left %d services, %v", len(list), err)
 		}
 
@@ -295,9 +299,9 @@ func TestProgramPages_RefuseWithoutLeavingAService(t *testing.T) {
 		e.anna.Get("/programs?preset=gitea").Submit("@program.install.button", "service", "notes", "image", private).WantText("@program.registry.hint").
 			Submit("@program.install.button", "service", "notes", "image", private, "registry-login", "anna", "registry-password", "token", "cross", "yes")
 		e.anna.WaitForText("/services/notes/progress", "@program.stored")
-		s, err := e.mill.Services().ByName("notes")
+		s, err := servicesOf(e.mill).ByName("notes")
 		testkit.Must(t, err)
-		env, err := e.mill.Services().Environment(s, nil)
+		env, err := servicesOf(e.mill).Environment(s, nil)
 		hasKey := slices.ContainsFunc(env, func(v string) bool { return strings.HasPrefix(v, "GITEA__security__SECRET_KEY=") && len(v) > 60 })
 		if err != nil || !hasKey || s.AudienceName() != "public" || s.Program.Preset != "gitea" || s.Program.Port != 3000 || len(s.Program.Args) != 3 || !s.Program.CanCrossArchitectures {
 			t.Errorf("the preset has become %+v, %v", s.Program, err)
@@ -315,7 +319,7 @@ func TestProgramPages_RefuseWithoutLeavingAService(t *testing.T) {
 
 func TestProgramPages_NeedThePublicName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := appliancetest.New(t, appliancetest.Config{EnableWebUI: true, ModifyConfig: func(_ *appliancetest.Box, cfg *appliance.Config) { cfg.FallbackIssuer = "" }})
+		e := newSimulation(t, appliancetest.Config{EnableWebUI: true, ModifyConfig: func(_ *appliancetest.Box, cfg *core.Config) { cfg.FallbackIssuer = "" }})
 		box := e.StartBox("mill", "Mill Lane", e.Net.AddMachine())
 		box.CreateCircle("Henhouse", "anna")
 		anna := box.LoggedInBrowser("anna")

@@ -51,7 +51,7 @@ type protectionEnv struct {
 // withProtectionEnv runs fn in a circle with one box for each capacity, which is counted in files.
 func withProtectionEnv(t *testing.T, capacities []int64, fn func(protectionEnv)) {
 	synctest.Test(t, func(t *testing.T) {
-		e := protectionEnv{Env: appliancetest.New(t, appliancetest.Config{EnableWebUI: true}), t: t, extraCapacity: new(atomic.Int64)}
+		e := protectionEnv{Env: newSimulation(t, appliancetest.Config{EnableWebUI: true}), t: t, extraCapacity: new(atomic.Int64)}
 		for i, files := range capacities {
 			keeper := []string{"anna", "ben"}[i]
 			b := e.AddStoppedBox(keeper, keeper+"'s house", e.Net.AddMachine())
@@ -226,7 +226,7 @@ func (e protectionEnv) sendRandomRequest(r *rand.Rand, roots []string) pagetest.
 // versions were gone.
 func checkAppCannotDestroy(t *testing.T, seed uint64, days, requestsPerDay int, capacities ...int64) (refused, gone int) {
 	withProtectionEnv(t, capacities, func(e protectionEnv) {
-		shared, err := e.box.Albums().CreateAlbum(e.t.Context(), e.anna, album.CreateOptions{Title: "Papers", IsSharedFolder: true})
+		shared, err := albumsOf(e.box).CreateAlbum(e.t.Context(), e.anna, album.CreateOptions{Title: "Papers", IsSharedFolder: true})
 		must(e.t, err)
 		e.WaitForReplication(len(capacities), 5*time.Minute)
 		r, h := rand.New(rand.NewPCG(seed, 0)), contentHistory{e, map[seenVersion][]byte{}, map[seenVersion]time.Time{}, map[seenVersion]string{}}

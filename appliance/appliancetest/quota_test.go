@@ -28,7 +28,7 @@ const photoBytes = 500_000
 // and carl, and the user zoe keeps no box. If n is 2, bert's box has a small disk.
 func withQuotaEnv(t *testing.T, n int, fn func(w *appliancetest.Env, boxes []*appliancetest.Box)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{EnableWebUI: true, SecondVoterDelay: time.Second})
+		w := newSimulation(t, appliancetest.Config{EnableWebUI: true, SecondVoterDelay: time.Second})
 		oak := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
 		oak.CreateCircle("Henhouse", "ada")
 		mill := w.AddStoppedBox("mill", "Mill Lane", w.Net.AddMachine())

@@ -36,10 +36,10 @@ func TestRejoin_RemovedHouseMergesItsWrites(t *testing.T) {
 		c.hill.Machine.SetUnplugged(false)
 		c.WaitUntil("somebody lets it in", 5*time.Minute, func() bool {
 			for _, b := range []*appliancetest.Box{c.oak, c.mill} {
-				for _, r := range b.RejoinManager().PendingRequests() {
+				for _, r := range b.Core().Rejoin.PendingRequests() {
 					ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 					defer cancel()
-					return r.Box == hill && b.RejoinManager().Approve(ctx, hill) == nil
+					return r.Box == hill && b.Core().Rejoin.Approve(ctx, hill) == nil
 				}
 			}
 			return false

@@ -68,7 +68,7 @@ func oneFileSite(html string) string {
 
 func TestNetwork_UsersReachOnlyTheirOwnData(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		env := appliancetest.New(t, appliancetest.Config{EnableWebUI: true})
+		env := newSimulation(t, appliancetest.Config{EnableWebUI: true})
 		b := env.StartBox("oak", "Oak Street", env.Net.AddMachine())
 		b.CreateCircle("Henhouse", "ada")
 		b.AddAccount("ben")
@@ -164,9 +164,9 @@ func checkImportsReserveMemory(t *testing.T, b *appliancetest.Box, user dataUser
 }
 
 func checkViewerOfAlbum(t *testing.T, b *appliancetest.Box, owner, viewer dataUser) {
-	shared, err := b.Albums().CreateAlbum(t.Context(), owner.id, album.CreateOptions{Title: "Hens"})
+	shared, err := albumsOf(b).CreateAlbum(t.Context(), owner.id, album.CreateOptions{Title: "Hens"})
 	must(t, err)
-	must(t, b.Albums().SetMemberPermission(t.Context(), owner.id, shared.SpaceName, circlestate.SpaceMember{Account: viewer.id, Permission: circlestate.PermissionView}))
+	must(t, albumsOf(b).SetMemberPermission(t.Context(), owner.id, shared.SpaceName, circlestate.SpaceMember{Account: viewer.id, Permission: circlestate.PermissionView}))
 	files, err := b.Space(t.Context(), owner.id, shared.SpaceName)
 	must(t, err)
 	for name, props := range map[string]map[string][]byte{"/shown.jpg": nil, "/deleted.jpg": nil, "/hidden.jpg": {photometa.VisibilityProp: photometa.FormatVisibility(photometa.Hidden)}} {

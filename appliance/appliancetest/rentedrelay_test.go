@@ -17,7 +17,7 @@ import (
 // behind a symmetric NAT, where hole punching fails.
 func TestJoin_ThroughRentedRelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
+		w := newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
 		behindNAT := func() *p2ptest.Machine { return w.Net.AddRouter(p2ptest.Symmetric).AddMachine() }
 		oak := w.StartBox("oak", "Oak Street", behindNAT())
 		oak.CreateCircle("Henhouse", "ada")
@@ -28,7 +28,7 @@ func TestJoin_ThroughRentedRelay(t *testing.T) {
 		}
 		server := w.Net.AddMachine()
 		p2ptest.StartBox(t, server, p2p.Config{Key: key, RelayForCircles: []ident.CircleID{oak.Circle().Roster().Circle()}})
-		if err := oak.SetRentedRelays([]addrbook.RentedRelay{{Box: key.BoxID(), Addr: server.Addr()}}); err != nil {
+		if err := oak.Core().Peers().SetRentedRelays([]addrbook.RentedRelay{{Box: key.BoxID(), Addr: server.Addr()}}); err != nil {
 			t.Fatal(err)
 		}
 		w.WaitUntil("oak uses the relay", time.Minute, func() bool { return len(oak.Host().PairingRelays()) == 1 })
@@ -38,7 +38,7 @@ func TestJoin_ThroughRentedRelay(t *testing.T) {
 		w.WaitUntil("mill uses the relay", 15*time.Second, func() bool { return len(mill.Host().PairingRelays()) == 1 })
 
 		gift := w.StartBoxFromSDCard(prepareGift(t, mill, false).FirstBootSettings, behindNAT())
-		isWaiting := func() bool { return gift.Appliance.FirstBoot().State().Stage == firstboot.StageAwaitingApproval }
+		isWaiting := func() bool { return gift.Appliance.Core().FirstBoot.State().Stage == firstboot.StageAwaitingApproval }
 		w.WaitUntil("the gift waits for approval", time.Minute, isWaiting)
 		for range 60 { // longer than the relay tolerates other unknown peers
 			if time.Sleep(500 * time.Millisecond); !isWaiting() {

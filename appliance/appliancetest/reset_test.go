@@ -26,7 +26,7 @@ func TestReset_RetiredBoxJoinsAsNewBox(t *testing.T) {
 		if a := c.hill.BoxInfo(); !a.HasLeftCircle || a.IsClaimed {
 			t.Errorf("it does not know that it left: %+v", a)
 		}
-		if rejoinRequests := append(c.oak.RejoinManager().PendingRequests(), c.mill.RejoinManager().PendingRequests()...); len(rejoinRequests) > 0 {
+		if rejoinRequests := append(c.oak.Core().Rejoin.PendingRequests(), c.mill.Core().Rejoin.PendingRequests()...); len(rejoinRequests) > 0 {
 			t.Errorf("it asks to come home: %+v", rejoinRequests)
 		}
 		c.hill.ResetAndRestart()

@@ -23,8 +23,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/core"
 	"redhen/appliance/system/power"
 	"redhen/provision/statedir"
 	"redhen/provision/testtier/testkit"
@@ -313,7 +313,7 @@ type simulatedBoxes struct {
 }
 
 func newSimulatedBoxes(t *testing.T) simulatedBoxes {
-	env := appliancetest.New(t, appliancetest.Config{EnableWebUI: true, ModifyConfig: func(_ *appliancetest.Box, cfg *appliance.Config) {
+	env := newSimulation(t, appliancetest.Config{EnableWebUI: true, ModifyConfig: func(_ *appliancetest.Box, cfg *core.Config) {
 		cfg.Power = &power.Controller{IsReleaseOnTrial: func() bool { return false }, Stop: func(power.Action) {}}
 	}})
 	return simulatedBoxes{env, map[string]*appliancetest.Box{}}

@@ -174,28 +174,28 @@ func TestRewind_KeepsAccessWithdrawnUnlessTicked(t *testing.T) {
 			s.files.mustPut(path, path)
 		}
 		link := sharelink.Settings{AllowView: true, Lifetime: sharelink.NoExpiry}
-		_, err := s.box.ShareLinks().Create(ctx, robin, sharelink.CreateOptions{Settings: link, Space: "robin", Path: "/Documents"})
+		_, err := shareLinksOf(s.box).Create(ctx, robin, sharelink.CreateOptions{Settings: link, Space: "robin", Path: "/Documents"})
 		must(t, err)
-		shared, err := s.box.Albums().CreateAlbum(ctx, robin, album.CreateOptions{Title: "Trip",
+		shared, err := albumsOf(s.box).CreateAlbum(ctx, robin, album.CreateOptions{Title: "Trip",
 			Members: []circlestate.SpaceMember{{Account: ada, Permission: circlestate.PermissionView}}})
 		must(t, err)
-		_, err = s.box.Albums().FS(shared, robin).CopyFrom(ctx, s.files.FS, "/in album.jpg", "/copy.jpg", space.CopyOptions{})
+		_, err = albumsOf(s.box).FS(shared, robin).CopyFrom(ctx, s.files.FS, "/in album.jpg", "/copy.jpg", space.CopyOptions{})
 		must(t, err)
-		calendar, err := s.box.Organizer().AddCollection(ctx, s.files.FS, organizer.KindCalendar, "Work", "", "")
+		calendar, err := organizerOf(s.box).AddCollection(ctx, s.files.FS, organizer.KindCalendar, "Work", "", "")
 		must(t, err)
 		reload := func() organizer.Collection {
-			c, err := s.box.Organizer().Collection(ctx, s.files.FS, organizer.KindCalendar, calendar.Name)
+			c, err := organizerOf(s.box).Collection(ctx, s.files.FS, organizer.KindCalendar, calendar.Name)
 			must(t, err)
 			return c
 		}
 		grant := func(access organizer.Access) {
-			must(t, s.box.Organizer().SetAccess(ctx, reload(), map[ident.AccountID]organizer.Access{ada: access}))
+			must(t, organizerOf(s.box).SetAccess(ctx, reload(), map[ident.AccountID]organizer.Access{ada: access}))
 		}
 		wantOpen := func(isOpen bool) {
 			t.Helper()
 			s.wantFiles(map[string]bool{"/Documents/0.txt": true, "/Documents/letter.txt": isOpen, "/Documents/secret.txt": isOpen, "/in album.jpg": isOpen})
 			photo, errPhoto := s.files.Stat(ctx, "/Documents/regret.jpg")
-			members, err := s.box.Organizer().Members(reload())
+			members, err := organizerOf(s.box).Members(reload())
 			must(t, errors.Join(errPhoto, err))
 			canEdit := slices.ContainsFunc(members, func(m organizer.Member) bool { return m.ID == ada && m.Access == organizer.AccessEdit })
 			if photometa.IsHidden(photo.Props) == isOpen || canEdit != isOpen {
@@ -206,7 +206,7 @@ func TestRewind_KeepsAccessWithdrawnUnlessTicked(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 
 		url := "/rewind/robin" + s.mark() + "&calendars=yes"
-		must(t, s.box.PhotoLibrary().SetVisibility(ctx, s.files.FS, []string{"/Documents/regret.jpg"}, photometa.Hidden))
+		must(t, photoLibraryOf(s.box).SetVisibility(ctx, s.files.FS, []string{"/Documents/regret.jpg"}, photometa.Hidden))
 		s.phone.send("MOVE", "Documents/letter.txt", nil, "Destination", "/remote.php/dav/files/robin/Private/letter.txt").WantStatus(http.StatusCreated)
 		s.phone.send(http.MethodDelete, "Documents/secret.txt", nil)
 		s.phone.send(http.MethodDelete, "in%20album.jpg", nil)
@@ -231,15 +231,15 @@ func TestRewind_TellsMembersWhoCanThenRestoreTheirFiles(t *testing.T) {
 		robin, ada := mustAccountID(t, s.box, "robin"), mustAccountID(t, s.box, "ada")
 		members := []circlestate.SpaceMember{{Account: ada, Permission: circlestate.PermissionAdd}}
 		s.files.mustPut("/Private/Recipes/soup.txt", "soup")
-		folder, errFolder := s.box.Albums().ShareFolder(ctx, robin, "/Private/Recipes", members)
-		trip, err := s.box.Albums().CreateAlbum(ctx, robin, album.CreateOptions{Title: "Trip", IsSharedFolder: true, Members: members})
+		folder, errFolder := albumsOf(s.box).ShareFolder(ctx, robin, "/Private/Recipes", members)
+		trip, err := albumsOf(s.box).CreateAlbum(ctx, robin, album.CreateOptions{Title: "Trip", IsSharedFolder: true, Members: members})
 		must(t, errors.Join(errFolder, err))
 		time.Sleep(time.Minute)
 		member := s.box.LoggedInBrowser("ada")
 		for rewound, shared := range map[string]album.Album{"robin": folder, trip.SpaceName: trip} {
 			url := "/rewind/" + rewound + s.mark()
-			ownersView, errOwner := s.box.Albums().UserFS(robin, shared.SpaceName)
-			membersView, err := s.box.Albums().UserFS(ada, shared.SpaceName)
+			ownersView, errOwner := albumsOf(s.box).UserFS(robin, shared.SpaceName)
+			membersView, err := albumsOf(s.box).UserFS(ada, shared.SpaceName)
 			must(t, errors.Join(errOwner, err))
 			rewindFiles{t, ownersView}.mustPut("/New/mine.txt", "robin's")
 			files := rewindFiles{t, membersView}
@@ -265,24 +265,24 @@ func TestRewind_NoticeNamesOnlyWhatTheMemberCanOpen(t *testing.T) {
 		robin, ada := mustAccountID(t, s.box, "robin"), mustAccountID(t, s.box, "ada")
 		members := []circlestate.SpaceMember{{Account: ada, Permission: circlestate.PermissionAdd}}
 		s.files.mustPut("/Private/Recipes/soup.txt", "soup")
-		folder, errFolder := s.box.Albums().ShareFolder(ctx, robin, "/Private/Recipes", members)
-		trip, err := s.box.Albums().CreateAlbum(ctx, robin, album.CreateOptions{Title: "Trip", IsSharedFolder: true, Members: members})
+		folder, errFolder := albumsOf(s.box).ShareFolder(ctx, robin, "/Private/Recipes", members)
+		trip, err := albumsOf(s.box).CreateAlbum(ctx, robin, album.CreateOptions{Title: "Trip", IsSharedFolder: true, Members: members})
 		must(t, errors.Join(errFolder, err))
 		time.Sleep(time.Minute)
 		mark := s.mark()
-		inFolder := rewindFiles{t, s.box.Albums().FS(folder, ada)}
+		inFolder := rewindFiles{t, albumsOf(s.box).FS(folder, ada)}
 		inFolder.mustPut("/cake.txt", "stays")
 		inFolder.mustPut("/moved.txt", "is moved out")
 		inFolder.mustPut("/hidden.jpg", "is hidden")
-		rewindFiles{t, s.box.Albums().FS(trip, ada)}.mustPut("/plan.txt", "is left behind")
+		rewindFiles{t, albumsOf(s.box).FS(trip, ada)}.mustPut("/plan.txt", "is left behind")
 
 		rename := func(from, to string) {
 			s.phone.send("MOVE", from, nil, "Destination", "/remote.php/dav/files/robin/"+to).WantStatus(http.StatusCreated)
 		}
 		rename("Private/Recipes/moved.txt", "Private/evidence.txt")
 		rename("Private/Recipes/hidden.jpg", "Private/Recipes/evidence.jpg")
-		must(t, s.box.PhotoLibrary().SetVisibility(ctx, s.files.FS, []string{"/Private/Recipes/evidence.jpg"}, photometa.Hidden))
-		must(t, s.box.Albums().SetMemberPermission(ctx, robin, trip.SpaceName, circlestate.SpaceMember{Account: ada}))
+		must(t, photoLibraryOf(s.box).SetVisibility(ctx, s.files.FS, []string{"/Private/Recipes/evidence.jpg"}, photometa.Hidden))
+		must(t, albumsOf(s.box).SetMemberPermission(ctx, robin, trip.SpaceName, circlestate.SpaceMember{Account: ada}))
 		time.Sleep(time.Second)
 
 		member := s.box.LoggedInBrowser("ada")

@@ -43,9 +43,9 @@ func (f rewindFiles) scramble(i int, path string) (space.WriteResult, error) {
 func TestRewind_UndoesBurstFromItsNotice(t *testing.T) {
 	var mails fakeMailServer
 	withRewindBox(t, mails.send, func(t *testing.T, box *appliancetest.Box, files rewindFiles) {
-		must(t, box.AlertNotifier().SetMailServer(t.Context(), mustAccountID(t, box, "ada"), mail.Server{Host: "smtp.example.org", FromAddress: "box@example.org"}))
+		must(t, box.Core().Alerts.SetMailServer(t.Context(), mustAccountID(t, box, "ada"), mail.Server{Host: "smtp.example.org", FromAddress: "box@example.org"}))
 		for _, login := range []string{"ada", "zoe"} {
-			must(t, box.AlertNotifier().SetEmailAddress(t.Context(), mustAccountID(t, box, login), login+"@example.org"))
+			must(t, box.Core().Alerts.SetEmailAddress(t.Context(), mustAccountID(t, box, login), login+"@example.org"))
 		}
 		alerts := func(login string) (n int) {
 			for _, m := range mails.emailsTo(login) {

@@ -57,7 +57,7 @@ func (f rewindFiles) wantSizes(what string, want map[string]int64) {
 // withRewindBox runs fn with one box at format level 4. Its keeper is ada, and zoe is a user.
 func withRewindBox(t *testing.T, send func(context.Context, mail.Server, mail.Message) error, fn func(*testing.T, *appliancetest.Box, rewindFiles)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{EnableWebUI: true, SendMail: send, AlertHour: alertHour})
+		w := newSimulation(t, appliancetest.Config{EnableWebUI: true, SendMail: send, AlertHour: alertHour})
 		box := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
 		box.CreateCircle("Henhouse", "ada")
 		box.AddAccount("zoe")
@@ -98,11 +98,11 @@ func TestRewind_ChosenTimeCalendarsAndLateChanges(t *testing.T) {
 func TestRewind_SharedFolderNeedsManager(t *testing.T) {
 	withRewindBox(t, nil, func(t *testing.T, box *appliancetest.Box, _ rewindFiles) {
 		ada, zoe := mustAccountID(t, box, "ada"), mustAccountID(t, box, "zoe")
-		shared, err := box.Albums().CreateAlbum(t.Context(), ada, album.CreateOptions{Title: "Trip", IsSharedFolder: true,
+		shared, err := albumsOf(box).CreateAlbum(t.Context(), ada, album.CreateOptions{Title: "Trip", IsSharedFolder: true,
 			Members: []circlestate.SpaceMember{{Account: zoe, Permission: circlestate.PermissionAdd}}})
 		must(t, err)
 		time.Sleep(2 * time.Second)
-		fs, err := box.Albums().UserFS(zoe, shared.SpaceName)
+		fs, err := albumsOf(box).UserFS(zoe, shared.SpaceName)
 		must(t, err)
 		files, url := rewindFiles{t, fs}, "/rewind/"+shared.SpaceName
 		files.mustPut("/photo", "1")
@@ -111,7 +111,7 @@ func TestRewind_SharedFolderNeedsManager(t *testing.T) {
 		files.mustPut("/photo", "22")
 		files.mustPut("/locked", "22")
 		_, _, errLock := fs.Lock(t.Context(), "/locked", space.LockOptions{Timeout: time.Hour})
-		reactions, err := album.NewReactionStore(box.Albums(), time.Now).ForFile(t.Context(), zoe, shared.SpaceName, "/photo")
+		reactions, err := album.NewReactionStore(albumsOf(box), time.Now).ForFile(t.Context(), zoe, shared.SpaceName, "/photo")
 		must(t, errors.Join(errLock, err, reactions.SetHeart(t.Context(), true)))
 
 		member, manager := box.LoggedInBrowser("zoe"), box.LoggedInBrowser("ada")

@@ -6,14 +6,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/core"
 	"redhen/board/boardtest"
 )
 
 func TestSelfTest_OnlyTheKeeperRunsItOnThePage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{EnableWebUI: true, ModifyConfig: func(_ *appliancetest.Box, cfg *appliance.Config) {
+		w := newSimulation(t, appliancetest.Config{EnableWebUI: true, ModifyConfig: func(_ *appliancetest.Box, cfg *core.Config) {
 			cfg.MachineFS = boardtest.NewFS("vm")
 			cfg.FreeSpace = func() (int64, error) { return 112 << 20, nil } // limits the test data to 16 MiB
 		}})

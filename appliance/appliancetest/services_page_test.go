@@ -39,7 +39,7 @@ func TestServicesPage_ManagesSettingsAndCredentials(t *testing.T) {
 		for _, action := range []string{"save", "audience", "secret", "token", "revoke", "add-manager", "remove-manager", "remove-domain", "remove", "restore"} {
 			robin.PostForm("/services", "service", "wiki", "do", action, "manager", "robin", "audience", "public", "id", "wiki.example.org").WantText("@trouble.service-unknown.what")
 		}
-		s, err := box.Services().ByName("wiki")
+		s, err := servicesOf(box).ByName("wiki")
 		if err != nil || s.AudienceName() != "circle" || len(s.RedirectURIs) != 2 || !s.MatchesClientSecret(secret) || s.MatchesClientSecret(oldSecret) {
 			t.Fatalf("the service is %+v, %v", s, err)
 		}
@@ -48,7 +48,7 @@ func TestServicesPage_ManagesSettingsAndCredentials(t *testing.T) {
 		token := robin.PostForm(path, "do", "token", "label", "<b>attic").WantText("--box " + appliancetest.BrowserOrigin).Matches(`"Runner token"[^>]*>([^<]+)`)[0]
 		wantToken := func(when string, want error) {
 			t.Helper()
-			if _, _, err := box.Services().AuthenticateRunner(token); !errors.Is(err, want) {
+			if _, _, err := servicesOf(box).AuthenticateRunner(token); !errors.Is(err, want) {
 				t.Errorf("the token %s: got %v, want %v", when, err, want)
 			}
 		}
@@ -70,7 +70,7 @@ func TestServicesPage_ManagesSettingsAndCredentials(t *testing.T) {
 
 		anna.Get("/box/sites").WantText("wiki")
 		anna.PostForm("/box/sites", "site", "wiki", "what", "off")
-		if s, _ := box.Services().ByName("wiki"); !s.IsDisabledOnThisBox {
+		if s, _ := servicesOf(box).ByName("wiki"); !s.IsDisabledOnThisBox {
 			t.Error("the keeper could not turn the service off on their box")
 		}
 	})

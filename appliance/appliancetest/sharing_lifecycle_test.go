@@ -35,11 +35,11 @@ type sharingStory struct {
 
 func newSharingStory(t *testing.T, b *appliancetest.Box) *sharingStory {
 	s := &sharingStory{t: t, dora: mustAccountID(t, b, "dora"), bert: mustAccountID(t, b, "bert")}
-	ctx, albums, own := t.Context(), b.Albums(), s.dorasFiles(b)
+	ctx, albums, own := t.Context(), albumsOf(b), s.dorasFiles(b)
 	for i, file := range []string{"Photos/beach", "Photos/lake", "Photos/Maps/map", "Photos/Scans/letter", "Documents/payslip"} {
 		s.put(b, "/"+file+".jpg", libraryPhoto(i))
 	}
-	must(t, b.PhotoLibrary().SetLeftOut(ctx, own, "/Photos/Scans", true))
+	must(t, photoLibraryOf(b).SetLeftOut(ctx, own, "/Photos/Scans", true))
 	folders := &circlestate.LibraryFolders{IDs: [][16]byte{testkit.Value(own.Stat(ctx, "/Photos")).NodeID}}
 	must(t, albums.ShareLibraryFolders(ctx, s.dora, s.bert, time.Time{}, folders))
 	s.partnerSees = "beach lake map"
@@ -54,7 +54,7 @@ func newSharingStory(t *testing.T, b *appliancetest.Box) *sharingStory {
 	s.document = testkit.Value(albums.ShareFolder(ctx, s.dora, "/Documents/plan.txt", []circlestate.SpaceMember{editor}))
 	must(t, albums.SetCanCreateLinks(ctx, s.dora, s.document.SpaceName, s.bert, true))
 	options := sharelink.CreateOptions{Space: s.document.SpaceName, Path: "/plan.txt", Settings: sharelink.Settings{AllowView: true}}
-	s.linkKey, _ = b.ShareLinks().URLKey(testkit.Value(b.ShareLinks().Create(ctx, s.bert, options)))
+	s.linkKey, _ = shareLinksOf(b).URLKey(testkit.Value(shareLinksOf(b).Create(ctx, s.bert, options)))
 	return s
 }
 
@@ -100,7 +100,7 @@ func (s *sharingStory) want(b *appliancetest.Box, when string, hasLink bool) {
 		s.t.Errorf("the document's share has %q", got)
 	}
 	bert.Get("/get/" + s.document.SpaceName + "/plan.txt").WantHTML(s.text)
-	if _, err := b.ShareLinks().Open(s.t.Context(), s.linkKey); (err == nil) != hasLink {
+	if _, err := shareLinksOf(b).Open(s.t.Context(), s.linkKey); (err == nil) != hasLink {
 		s.t.Errorf("opening the editor's link: %v; want it to work: %v", err, hasLink)
 	}
 }
@@ -150,8 +150,8 @@ func TestSharing_OutlastsMergeSplitReunionAndRestore(t *testing.T) {
 
 		// What Dora does on the side that has left reaches the reunited circle.
 		s.saveDocument(oak, "the plan during the split")
-		must(t, oak.PhotoLibrary().SetLeftOut(ctx, s.dorasFiles(oak), "/Photos/Maps", true))
-		must(t, oak.Albums().WithdrawPhotos(ctx, s.dora, s.album.ID, func(file space.Info) bool { return file.Name == "lake.jpg" }))
+		must(t, photoLibraryOf(oak).SetLeftOut(ctx, s.dorasFiles(oak), "/Photos/Maps", true))
+		must(t, albumsOf(oak).WithdrawPhotos(ctx, s.dora, s.album.ID, func(file space.Info) bool { return file.Name == "lake.jpg" }))
 		s.partnerSees = "beach lake"
 		s.albumPhotos = "beach.jpg"
 		s.want(oak, "after changes in the circle that has left", false)
@@ -160,7 +160,7 @@ func TestSharing_OutlastsMergeSplitReunionAndRestore(t *testing.T) {
 		s.wantExport(mill)
 
 		dir := addBackupDirectory(t, mill)
-		must(t, mill.Backups().Run(ctx, dir.path))
+		must(t, backupsOf(mill).Run(ctx, dir.path))
 		destroyAll(v.Env)
 		restored := restoreOntoNewBox(t, v.Env, "new", dir, asKeeper("anna"))
 		s.want(restored, "after the restore", true)

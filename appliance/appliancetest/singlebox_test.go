@@ -33,7 +33,7 @@ type singleBoxEnv struct {
 
 func withSingleBox(t *testing.T, fn func(t *testing.T, b singleBoxEnv)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{})
+		w := newSimulation(t, appliancetest.Config{})
 		b := singleBoxEnv{w.StartBox("oak", "Oak Street", w.Net.AddMachine()), w, randomBytes(1, 50_000)}
 		b.CreateCircle("Henhouse", "ada")
 		b.MustWrite("ada", "/photo.jpg", b.photo)
@@ -54,7 +54,7 @@ func (b singleBoxEnv) lastMatchingFile(pattern string) string {
 // reportAfterDelay waits ten seconds and returns the status report of the box.
 func (b singleBoxEnv) reportAfterDelay() status.Report {
 	time.Sleep(10 * time.Second) // simulated time
-	r, err := b.StatusMonitor().Report(b.env.T.Context())
+	r, err := b.Core().Status.Report(b.env.T.Context())
 	b.must(err)
 	return r
 }

@@ -70,7 +70,7 @@ func TestSplit_FourHousesBecomeTwoCircles(t *testing.T) {
 		stayingSide.PostForm("/me/side", "stay", "1").WantText("You’re staying on both sides of the split.")
 		v.WaitUntil("the other side hears of it", time.Minute, func() bool { return chosenSide(t, mill, "robin").ChosenSide == circlestate.StayOnBothSides })
 
-		if _, err := mill.TryRead(t.Context(), "robin", "/stayed.txt"); err == nil || len(elm.RejoinManager().PendingRequests()) > 0 || elm.Circle().Roster().Circle() == oak.Circle().Roster().Circle() {
+		if _, err := mill.TryRead(t.Context(), "robin", "/stayed.txt"); err == nil || len(elm.Core().Rejoin.PendingRequests()) > 0 || elm.Circle().Roster().Circle() == oak.Circle().Roster().Circle() {
 			t.Error("the two sides find together")
 		}
 		if _, err := elm.TryRead(t.Context(), "robin", "/went.txt"); err == nil {
@@ -84,7 +84,7 @@ func shareFolderWithRobin(t *testing.T, b *appliancetest.Box, anna *appliancetes
 	robin := b.LoggedInBrowser("robin")
 	anna.PostForm("/files/anna?do=mkdir", "folder", "Recipes")
 	anna.Get("/share?pick=/Recipes").Submit("@share.send", "who", string(mustAccountID(t, b, "robin")))
-	share := testkit.Value(b.Albums().ListForUser(mustAccountID(t, b, "robin")))[0]
+	share := testkit.Value(albumsOf(b).ListForUser(mustAccountID(t, b, "robin")))[0]
 	robin.Upload("/files/"+share.SpaceName+"?do=upload", "files", "soup.txt", "soup")
 	robin.PostForm("/files/robin?do=mkdir", "folder", "Songs")
 	robin.Get("/share?pick=/Songs").Submit("@share.send", "who", string(mustAccountID(t, b, "anna")))

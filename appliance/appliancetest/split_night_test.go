@@ -92,7 +92,7 @@ func TestSplit_RemovedHousesFormNewCircle(t *testing.T) {
 		for _, response := range []pagetest.Response{annaAtAsh.Get("/").WantText("Your files are at Mill Lane and Oak Lane, not on this side."), dora.Get("/circle")} {
 			pagetest.WantNo(v.t, response.Text(), "@fault.no-copy.lost.refused", "@calm.lost.perhaps", "@calm.nowhere", "@calm.lost", "@calm.lost.some", "@diary.files-given-up.lost~can’t be recovered", "@diary.files-lost.lost")
 		}
-		if r, err := ash.StatusMonitor().Report(v.t.Context()); err != nil || r.SafetyVerdict != status.VerdictSafe {
+		if r, err := ash.Core().Status.Report(v.t.Context()); err != nil || r.SafetyVerdict != status.VerdictSafe {
 			v.t.Errorf("the new circle says %q, %v", r.SummaryText, err)
 		}
 		annaAtAsh.Get("/").WantText("There’s nothing to show here because your files stayed with the other side when the circle was split.")

@@ -32,7 +32,7 @@ type webCircleEnv struct {
 // keepers.
 func withWebCircle(t *testing.T, keepers []string, fn func(v webCircleEnv, boxes []*appliancetest.Box)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}, EnableWebUI: true})
+		w := newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}, EnableWebUI: true})
 		for i, keeper := range keepers {
 			name := []string{"Mill", "Oak", "Elm", "Ash"}[i]
 			if b := w.StartBox(strings.ToLower(name), name+" Lane", w.Net.AddMachine()); i == 0 {
@@ -55,7 +55,7 @@ func withWebCircle(t *testing.T, keepers []string, fn func(v webCircleEnv, boxes
 func (e webCircleEnv) checkDurableWrite(b *appliancetest.Box, path string, houses int) {
 	e.t.Helper()
 	e.WaitUntil(b.Name+" decides, and has its copies", 3*time.Minute, func() bool {
-		r, err := b.StatusMonitor().Report(e.t.Context())
+		r, err := b.Core().Status.Report(e.t.Context())
 		s, _ := r.SpaceByName("robin")
 		return err == nil && !b.RaftNode().Partitioned() && s.IsComplete() && len(s.HousesWithCompleteCopy) == houses && s.VotingHouseCount == houses
 	})

@@ -18,7 +18,7 @@ import (
 
 func TestTrafficCap_HoldsBackContentInBothDirections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		env := appliancetest.New(t, appliancetest.Config{EnableWebUI: true})
+		env := newSimulation(t, appliancetest.Config{EnableWebUI: true})
 		mill, oak := env.StartBox("mill", "Mill Lane", env.Net.AddMachine()), env.StartBox("oak", "Oak Lane", env.Net.AddMachine())
 		mill.CreateCircle("Henhouse", "anna")
 		oak.Join(mill, "bela")
@@ -35,7 +35,7 @@ func TestTrafficCap_HoldsBackContentInBothDirections(t *testing.T) {
 		}
 		waitForFault := func(code status.FaultCode) {
 			env.WaitUntil(string(code), time.Minute, func() bool {
-				r, _ := oak.StatusMonitor().Report(t.Context())
+				r, _ := oak.Core().Status.Report(t.Context())
 				return slices.ContainsFunc(r.Faults, func(f status.Fault) bool { return f.Code == code })
 			})
 		}
@@ -48,11 +48,11 @@ func TestTrafficCap_HoldsBackContentInBothDirections(t *testing.T) {
 
 		mill.Host().Meter().Add(elsewhere, 800e6)
 		waitForFault(status.CodeTrafficCapNear)
-		counted, sent := mill.TrafficTracker().Usage().UsedBytes, onTheWire()
+		counted, sent := mill.Core().Traffic.Usage().UsedBytes, onTheWire()
 		if mill.MustWrite("anna", "/a.jpg", photo()).DurableCopyCount < 2 || oak.MustWrite("bela", "/b.jpg", photo()).DurableCopyCount < 2 {
 			t.Error("new files do not reach a second house before the cap is reached")
 		}
-		if counted, sent := int(mill.TrafficTracker().Usage().UsedBytes-counted), onTheWire()-sent; counted < sent || counted > sent*115/100 || sent < 2*size {
+		if counted, sent := int(mill.Core().Traffic.Usage().UsedBytes-counted), onTheWire()-sent; counted < sent || counted > sent*115/100 || sent < 2*size {
 			t.Errorf("counted %d bytes of %d", counted, sent)
 		}
 
@@ -71,7 +71,7 @@ func TestTrafficCap_HoldsBackContentInBothDirections(t *testing.T) {
 		}
 		anna, err := mill.Circle().Account("anna")
 		testkit.Must(t, err)
-		testkit.Must(t, mill.TrafficTracker().SetCap(t.Context(), anna.ID, 2e9, 0))
+		testkit.Must(t, mill.Core().Traffic.SetCap(t.Context(), anna.ID, 2e9, 0))
 		oak.WaitForFile("anna", "/c.jpg", mine, 2*time.Minute)
 		mill.WaitForFile("bela", "/d.jpg", theirs, 2*time.Minute)
 	})
@@ -79,7 +79,7 @@ func TestTrafficCap_HoldsBackContentInBothDirections(t *testing.T) {
 
 func TestTrafficCap_HoldsBackOnlyThirdCopiesAtFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		env := appliancetest.New(t, appliancetest.Config{})
+		env := newSimulation(t, appliancetest.Config{})
 		mill := env.StartBox("mill", "Mill Lane", env.Net.AddMachine())
 		mill.CreateCircle("Henhouse", "anna")
 		env.WaitUntil("level 4", time.Minute, func() bool { return mill.RaftNode().CircleFormatLevel() >= 4 })
@@ -87,7 +87,7 @@ func TestTrafficCap_HoldsBackOnlyThirdCopiesAtFirst(t *testing.T) {
 		rand.Read(photo)
 		mill.MustWrite("anna", "/a.jpg", photo)
 		mill.Host().Meter().Add(netip.MustParseAddr("203.0.113.200"), 800e6)
-		testkit.Must(t, mill.TrafficTracker().SetCap(t.Context(), testkit.Value(mill.Circle().Account("anna")).ID, 1e9, 1))
+		testkit.Must(t, mill.Core().Traffic.SetCap(t.Context(), testkit.Value(mill.Circle().Account("anna")).ID, 1e9, 1))
 
 		oak := env.StartBox("oak", "Oak Lane", env.Net.AddMachine())
 		oak.Join(mill, "bela")

@@ -49,7 +49,7 @@ func libp2pProtocols() []string {
 func TestProtocols_RefuseUnknownPeer(t *testing.T) {
 	testtier.LongOnly(t)
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
+		w := newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
 		oak := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
 		oak.CreateCircle("Henhouse", "ada")
 		mill := w.StartBox("mill", "Mill Lane", w.Net.AddRouter(p2ptest.PortRestricted).AddMachine())

@@ -88,7 +88,7 @@ func (s *visibilityStory) createFolder(parent *modelItem) *modelItem {
 func (s *visibilityStory) createAlbum(owner string) *modelItem {
 	it := s.newItem(nil, owner, "")
 	it.isAlbum = true
-	it.spaceName = testkit.Value(s.box.Albums().CreateAlbum(s.t.Context(), s.accountID(owner), album.CreateOptions{Title: it.name})).SpaceName
+	it.spaceName = testkit.Value(albumsOf(s.box).CreateAlbum(s.t.Context(), s.accountID(owner), album.CreateOptions{Title: it.name})).SpaceName
 	return it
 }
 
@@ -166,9 +166,9 @@ func (s *visibilityStory) share(it *modelItem, login string, right memberRight) 
 	permission := []circlestate.Permission{circlestate.PermissionNone, circlestate.PermissionView, circlestate.PermissionAdd, circlestate.PermissionAdd}[right]
 	member := circlestate.SpaceMember{Account: s.accountID(login), Permission: permission, CanEdit: right == rightEdit}
 	if it.isAlbum || right == rightNone {
-		must(s.t, s.box.Albums().SetMemberPermission(s.t.Context(), s.accountID(it.owner), it.spaceName, member))
+		must(s.t, albumsOf(s.box).SetMemberPermission(s.t.Context(), s.accountID(it.owner), it.spaceName, member))
 	} else {
-		shared, err := s.box.Albums().ShareFolder(s.t.Context(), s.accountID(it.owner), it.pathFrom(it.root()), []circlestate.SpaceMember{member})
+		shared, err := albumsOf(s.box).ShareFolder(s.t.Context(), s.accountID(it.owner), it.pathFrom(it.root()), []circlestate.SpaceMember{member})
 		it.spaceName = testkit.Value(shared, err).SpaceName
 	}
 	it.members[login] = right
@@ -237,13 +237,13 @@ func (s *visibilityStory) removeNoMediaFile(login string, it *modelItem) {
 
 // createLink gives the guest a new link to an item in the view whose root is top.
 func (s *visibilityStory) createLink(login string, top, it *modelItem, isFileRequest bool) (url string, _ sharelink.KeyHash) {
-	link := testkit.Value(s.box.ShareLinks().Create(s.t.Context(), s.accountID(login), sharelink.CreateOptions{
+	link := testkit.Value(shareLinksOf(s.box).Create(s.t.Context(), s.accountID(login), sharelink.CreateOptions{
 		Settings:      sharelink.Settings{AllowView: !isFileRequest, AllowUpload: isFileRequest},
 		Space:         top.spaceName,
 		Path:          it.pathFrom(top),
 		IsFileRequest: isFileRequest,
 	}))
-	key, _ := s.box.ShareLinks().URLKey(link)
+	key, _ := shareLinksOf(s.box).URLKey(link)
 	s.linkURLs = append(s.linkURLs, "/s/"+key)
 	return "/s/" + key, link.KeyHash
 }
@@ -254,7 +254,7 @@ func (s *visibilityStory) toggleLink(it *modelItem) {
 	if it.hasLink {
 		_, s.linkHashes[it] = s.createLink(it.owner, it.root(), it, false)
 	} else {
-		testkit.Value(s.box.ShareLinks().Revoke(s.t.Context(), s.accountID(it.owner), s.linkHashes[it]))
+		testkit.Value(shareLinksOf(s.box).Revoke(s.t.Context(), s.accountID(it.owner), s.linkHashes[it]))
 	}
 }
 
@@ -262,7 +262,7 @@ func (s *visibilityStory) toggleLink(it *modelItem) {
 func (s *visibilityStory) toggleLinkRight(share *modelItem, editor string) {
 	isAllowed := !share.linkMakers[editor]
 	s.logf("%s may create links in %s: %t", editor, share, isAllowed)
-	must(s.t, s.box.Albums().SetCanCreateLinks(s.t.Context(), s.accountID(share.owner), share.spaceName, s.accountID(editor), isAllowed))
+	must(s.t, albumsOf(s.box).SetCanCreateLinks(s.t.Context(), s.accountID(share.owner), share.spaceName, s.accountID(editor), isAllowed))
 	if isAllowed {
 		share.linkMakers[editor] = true
 	} else {
@@ -279,7 +279,7 @@ func (s *visibilityStory) createEditorLink(editor string, share, it *modelItem) 
 // revokeEditorLink lets the editor or the owner turn off a link.
 func (s *visibilityStory) revokeEditorLink(login string, it *modelItem, link editorLink) {
 	s.logf("%s turns off the link of %s to %s", login, link.editor, it)
-	testkit.Value(s.box.ShareLinks().Revoke(s.t.Context(), s.accountID(login), link.hash))
+	testkit.Value(shareLinksOf(s.box).Revoke(s.t.Context(), s.accountID(login), link.hash))
 	it.editorLinks = slices.DeleteFunc(it.editorLinks, func(l editorLink) bool { return l == link })
 }
 
@@ -361,7 +361,7 @@ func (s *visibilityStory) toggleHidden(photo *modelItem) {
 		visibility = photometa.Hidden
 	}
 	fs, p := s.open(photo.owner, photo, rightView)
-	must(s.t, s.box.PhotoLibrary().SetVisibility(s.t.Context(), fs, []string{p}, visibility))
+	must(s.t, photoLibraryOf(s.box).SetVisibility(s.t.Context(), fs, []string{p}, visibility))
 }
 
 func (s *visibilityStory) remove(login string, it *modelItem) {

@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/core"
 	"redhen/appliance/feature/sharing/sharelink"
 	"redhen/appliance/files/space"
 	"redhen/appliance/health/mail"
@@ -93,10 +93,10 @@ func startVisibilityStory(t *testing.T, seed uint64) *visibilityStory {
 		allowedBefore:     map[string]markerSet{},
 		checkedMailCounts: map[string]int{},
 	}
-	s.Env = appliancetest.New(t, appliancetest.Config{
+	s.Env = newSimulation(t, appliancetest.Config{
 		EnableWebUI:  true,
 		SendMail:     s.mail.send,
-		ModifyConfig: func(_ *appliancetest.Box, cfg *appliance.Config) { cfg.AlertHour = s.alertHour },
+		ModifyConfig: func(_ *appliancetest.Box, cfg *core.Config) { cfg.AlertHour = s.alertHour },
 	})
 	s.box = s.StartBox("ada", "ada's house", s.Net.AddMachine())
 	s.box.CreateCircle("Henhouse", "ada")
@@ -109,7 +109,7 @@ func startVisibilityStory(t *testing.T, seed uint64) *visibilityStory {
 	}
 	s.WaitForReplication(3, 5*time.Minute)
 	s.WaitSettled()
-	must(t, s.box.AlertNotifier().SetMailServer(t.Context(), s.accountID("ada"), mail.Server{Host: "smtp.example.org", FromAddress: "box@example.org"}))
+	must(t, s.box.Core().Alerts.SetMailServer(t.Context(), s.accountID("ada"), mail.Server{Host: "smtp.example.org", FromAddress: "box@example.org"}))
 	for _, login := range append(slices.Clone(storyLogins), guestLogin) {
 		s.addPerson(login)
 	}
@@ -127,7 +127,7 @@ func (s *visibilityStory) addPerson(login string) {
 	var err error
 	_, p.appPassword, err = s.box.Circle().AddAppPassword(s.t.Context(), login, "Laptop")
 	must(s.t, err)
-	must(s.t, s.box.AlertNotifier().SetEmailAddress(s.t.Context(), s.accountID(login), login+"@example.org"))
+	must(s.t, s.box.Core().Alerts.SetEmailAddress(s.t.Context(), s.accountID(login), login+"@example.org"))
 	p.browser = s.box.LoggedInBrowser(login)
 	p.browser.PostForm("/shared/email", "mail", login+"@example.org").WantText("@activity.email.on")
 }

@@ -11,12 +11,14 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
+	"redhen/appliance/core"
 	"redhen/appliance/frontend/api"
 	"redhen/board/boardtest"
 	"redhen/images/layout"
@@ -35,11 +37,20 @@ type testBox struct {
 	runResult chan error
 }
 
+// AllFeatures is set by TestMain, because this package cannot import the list.
+var AllFeatures core.FeatureList
+
+// moduleOf returns the feature of a box that has the type T.
+func moduleOf[T core.Module](b *testBox) T {
+	i := slices.IndexFunc(b.modules, func(m core.Module) bool { _, ok := m.(T); return ok })
+	return b.modules[i].(T)
+}
+
 func testConfig(dir string) Config {
-	return Config{
+	return Config{Features: AllFeatures, Config: core.Config{
 		StateDir: dir, HTTPAddr: "127.0.0.1:0", P2PListenIP: netip.MustParseAddr("127.0.0.1"), SecondVoterDelay: time.Second,
 		PasswordHashCost: account.HashCost{Passes: 1, MemoryKiB: 8}, RaftLogSegmentBytes: 512 << 10,
-	}
+	}}
 }
 
 // startBox starts a box that runs until the test ends.
@@ -261,7 +272,7 @@ func TestHealthz_SilentWhileNodeHangs(t *testing.T) {
 	}
 	probe := func(ctx context.Context) string {
 		w := httptest.NewRecorder()
-		a.handleHealthz(w, httptest.NewRequestWithContext(ctx, "GET", "/healthz", nil))
+		a.frontends.handleHealthz(w, httptest.NewRequestWithContext(ctx, "GET", "/healthz", nil))
 		return w.Body.String()
 	}
 	shortCtx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
@@ -288,7 +299,7 @@ func TestEventLog_RecordsHangOnce(t *testing.T) {
 	b.stop(t)
 	const sentence = "Hen at Mill Lane stopped responding and restarted automatically."
 	countEvents := func(b *testBox) (n int) {
-		lines, err := b.statusMonitor.EventLog(nil, 100)
+		lines, err := b.core.Status.EventLog(nil, 100)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -301,7 +312,7 @@ func TestEventLog_RecordsHangOnce(t *testing.T) {
 	}
 	b = startBox(t, dir, withMachine)
 	if !testkit.Poll(testTimeout, 100*time.Millisecond, func() bool { return countEvents(b) != 0 }) {
-		lines, err := b.statusMonitor.EventLog(nil, 100)
+		lines, err := b.core.Status.EventLog(nil, 100)
 		t.Fatalf("the diary does not say so: %+v, %v", lines, err)
 	}
 	b.stop(t)

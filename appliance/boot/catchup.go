@@ -9,11 +9,11 @@ import (
 // delayUntilCaughtUp holds back the requests that needsData selects for a few seconds at most, while
 // the box fetches changes that it has missed. If that takes longer, it marks their responses as
 // stale.
-func (a *Appliance) delayUntilCaughtUp(h http.Handler, needsData func(*http.Request) bool) http.Handler {
+func (f *frontends) delayUntilCaughtUp(h http.Handler, needsData func(*http.Request) bool) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if needsData(r) {
-			a.raftNode.WaitCaughtUp(r.Context())
-			if a.raftNode.IsAnyShardBehind() {
+			f.core.Node.WaitCaughtUp(r.Context())
+			if f.core.Node.IsAnyShardBehind() {
 				w.Header().Set(dav.StaleHeader, "1")
 			}
 		}

@@ -9,14 +9,15 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/core"
 	"redhen/appliance/docs"
-	"redhen/appliance/feature/buckets/s3"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/gateway"
 	"redhen/appliance/frontend/hostguard"
 	"redhen/appliance/frontend/web"
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/i18n"
+	"redhen/appliance/system/identity"
 	"redhen/provision/ident"
 	"redhen/provision/sleep"
 	"redhen/raftnode"
@@ -26,28 +27,39 @@ import (
 // mode, so that it can recover or serve its files for reading. Middleware in front of each frontend
 // tells clients what is missing.
 
+// condition knows whether a box that has opened is degraded.
+type condition struct {
+	core         *core.Core
+	identity     *identity.Identity
+	disk         *stateDisk
+	runningSince time.Time // when Run was called
+}
+
 // DegradedReason returns the reason why the box cannot operate normally, or the zero value if it
 // can.
-func (a *Appliance) DegradedReason() degraded.Reason {
-	return a.stateDisk.explain(a.missingStateReason())
+func (a *Appliance) DegradedReason() degraded.Reason { return a.condition.degradedReason() }
+
+// degradedReason implements [Appliance.DegradedReason].
+func (c *condition) degradedReason() degraded.Reason {
+	return c.disk.explain(c.missingStateReason())
 }
 
 // missingStateReason reports whether the box lacks its key or its circle state, whatever the cause.
-func (a *Appliance) missingStateReason() degraded.Reason {
-	switch lacks := a.circle.IsCircleStateMissing(); {
-	case a.boxIdentity.IsKeyless && lacks:
+func (c *condition) missingStateReason() degraded.Reason {
+	switch lacks := c.core.Circle.IsCircleStateMissing(); {
+	case c.identity.IsKeyless && lacks:
 		return degraded.Reason{Code: degraded.CodeNoBoxKeyOrCircleState}
-	case a.boxIdentity.IsKeyless && len(a.circle.Roster().ActiveBoxes()) == 1:
+	case c.identity.IsKeyless && len(c.core.Circle.Roster().ActiveBoxes()) == 1:
 		return degraded.Reason{Code: degraded.CodeNoBoxKeySoleBox}
-	case a.boxIdentity.IsKeyless:
+	case c.identity.IsKeyless:
 		return degraded.Reason{Code: degraded.CodeNoBoxKey}
 	case !lacks:
 		return degraded.Reason{}
 	}
-	switch known := a.boxIdentity.LastKnownMemberIDs(); {
+	switch known := c.identity.LastKnownMemberIDs(); {
 	case len(known) == 0:
 		return degraded.Reason{Code: degraded.CodeNoCircleStatePeersUnknown}
-	case slices.Equal(known, []ident.BoxID{a.boxIdentity.ID}):
+	case slices.Equal(known, []ident.BoxID{c.identity.ID}):
 		return degraded.Reason{Code: degraded.CodeNoCircleStateSoleBox}
 	}
 	return degraded.Reason{Code: degraded.CodeNoCircleState}
@@ -55,10 +67,10 @@ func (a *Appliance) missingStateReason() degraded.Reason {
 
 // waitForCircleState blocks while the box lacks its circle state. It returns false if ctx is done
 // first.
-func (a *Appliance) waitForCircleState(ctx context.Context) bool {
+func (c *condition) waitForCircleState(ctx context.Context) bool {
 	for {
-		changed := a.raftNode.CircleChanged()
-		if !a.circle.IsCircleStateMissing() {
+		changed := c.core.Node.CircleChanged()
+		if !c.core.Circle.IsCircleStateMissing() {
 			return true
 		}
 		select {
@@ -71,11 +83,11 @@ func (a *Appliance) waitForCircleState(ctx context.Context) bool {
 
 // runFirstBoot applies the settings on the SD card, once the box knows whether it belongs to a
 // circle and to which.
-func (a *Appliance) runFirstBoot(ctx context.Context) error {
-	if !a.waitForCircleState(ctx) {
+func (c *condition) runFirstBoot(ctx context.Context) error {
+	if !c.waitForCircleState(ctx) {
 		return nil
 	}
-	return a.firstBoot.Run(ctx)
+	return c.core.FirstBoot.Run(ctx)
 }
 
 // logReplayGracePeriod is how long after startup a box may take to recover its circle state from its
@@ -84,28 +96,28 @@ const logReplayGracePeriod = 2 * time.Second
 
 // degradedReasonAfterReplay is like DegradedReason, but first gives a box that has just started the
 // time to recover its circle state.
-func (a *Appliance) degradedReasonAfterReplay(ctx context.Context) degraded.Reason {
-	if deadline := a.runningSince.Add(logReplayGracePeriod); time.Now().Before(deadline) {
+func (c *condition) degradedReasonAfterReplay(ctx context.Context) degraded.Reason {
+	if deadline := c.runningSince.Add(logReplayGracePeriod); time.Now().Before(deadline) {
 		ctx, cancel := context.WithDeadline(ctx, deadline)
 		defer cancel()
-		a.waitForCircleState(ctx)
+		c.waitForCircleState(ctx)
 	}
-	return a.DegradedReason()
+	return c.degradedReason()
 }
 
 // gateNetworkHandler wraps open, the normal handler for users and their clients. While the box is
 // degraded (see DegradedReason), requests get a response that explains the problem. Health checks
 // still succeed unless the disk has failed. Logins and reads work if the box can read its files.
-func (a *Appliance) gateNetworkHandler(open http.Handler) http.Handler {
-	explain := a.degradedPageHandler(a.ownNames())
+func (f *frontends) gateNetworkHandler(open http.Handler) http.Handler {
+	explain := f.degradedPageHandler(f.names.own())
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// mutant: serve requests normally in degraded mode
-		if why := a.degradedReasonAfterReplay(r.Context()); !why.IsZero() {
+		if why := f.condition.degradedReasonAfterReplay(r.Context()); !why.IsZero() {
 			// mutant: accept writes while the box key is missing
 			switch {
 			case r.URL.Path == "/healthz" && !why.IsDiskFailure():
-				a.handleHealthz(w, r)
-			case why.CanReadFiles() && isReadOrLoginRequest(r):
+				f.handleHealthz(w, r)
+			case why.CanReadFiles() && f.isReadOrLoginRequest(r):
 				open.ServeHTTP(w, r)
 			default:
 				explain(w, r, why)
@@ -127,8 +139,8 @@ func (m *machine) degradedPageHandler(names hostguard.Names) func(http.ResponseW
 		return web.NewDegradedServer(cfg)
 	})
 	return func(w http.ResponseWriter, r *http.Request, why degraded.Reason) {
-		if s3.IsRequest(r) {
-			s3.ServeUnavailable(w)
+		if respond := m.unavailableResponder(r); respond != nil {
+			respond(w)
 			return
 		}
 		pages, err := server()
@@ -142,14 +154,25 @@ func (m *machine) degradedPageHandler(names hostguard.Names) func(http.ResponseW
 	}
 }
 
+// unavailableResponder returns the [core.EarlyHooks.ServeUnavailable] of the feature that owns a
+// request, or nil if none does.
+func (m *machine) unavailableResponder(r *http.Request) func(http.ResponseWriter) {
+	for _, hooks := range m.cfg.Features.Early {
+		if hooks.OwnsRequest != nil && hooks.OwnsRequest(r) {
+			return hooks.ServeUnavailable
+		}
+	}
+	return nil
+}
+
 // isReadOrLoginRequest reports whether a request is one that users need in order to log in, log out
 // or read files, or that the keeper needs in order to read the system log and restart the box.
-func isReadOrLoginRequest(r *http.Request) bool {
+func (m *machine) isReadOrLoginRequest(r *http.Request) bool {
 	if slices.Contains([]string{"/box/log", "/box/log.txt", "/box/restart"}, r.URL.Path) {
 		return true
 	}
 	top, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
-	if _, _, hasPassword := r.BasicAuth(); top == "v1" && hasPassword && !s3.IsRequest(r) {
+	if _, _, hasPassword := r.BasicAuth(); top == "v1" && hasPassword && m.unavailableResponder(r) == nil {
 		return true // each operation declares whether it works in this mode
 	}
 	switch r.Method {
@@ -163,9 +186,9 @@ func isReadOrLoginRequest(r *http.Request) bool {
 
 // waitForKeyFileChange returns [raftnode.ErrRestartRequired] when someone has replaced the key
 // file, or nil when ctx is done.
-func (a *Appliance) waitForKeyFileChange(ctx context.Context) error {
-	for !a.boxIdentity.KeyFiles.HasChangedOnDisk() {
-		if sleep.For(ctx, a.cfg.DegradedRetryDelay) != nil {
+func (c *condition) waitForKeyFileChange(ctx context.Context) error {
+	for !c.identity.KeyFiles.HasChangedOnDisk() {
+		if sleep.For(ctx, c.core.Config.DegradedRetryDelay) != nil {
 			return nil
 		}
 	}
@@ -173,11 +196,11 @@ func (a *Appliance) waitForKeyFileChange(ctx context.Context) error {
 }
 
 // restriction implements [ops.Config.Restriction].
-func (a *Appliance) restriction(ctx context.Context) (api.Modes, error) {
-	if a.releaseManager.IsReleaseTooOld {
+func (c *condition) restriction(ctx context.Context) (api.Modes, error) {
+	if c.core.Release.IsReleaseTooOld {
 		return api.WhenOutdated, &i18n.Error{Key: "ops.outdated", StableCode: "too-old"}
 	}
-	reason := a.degradedReasonAfterReplay(ctx)
+	reason := c.degradedReasonAfterReplay(ctx)
 	if account.ThrottleAttempt(ctx, "").ClientAddr.IsValid() {
 		reason.Detail = "" // a caller on the network may be outside the home network
 	}

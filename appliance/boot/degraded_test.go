@@ -56,7 +56,7 @@ func newUsedStateDir(t *testing.T) (dir string, id ident.BoxID) {
 	waitUntil(t, "a plate", func() bool { return b.identityRecord.Get().Box != "" })
 	b.stop(t)
 	removeFiles(t, dir, statedir.ControlSocket)
-	return dir, b.boxIdentity.ID
+	return dir, b.core.BoxID
 }
 
 var must = testkit.Must
@@ -124,7 +124,7 @@ func TestOpen_TreatsBoxAsNewOnlyWithoutCircleData(t *testing.T) {
 		}
 		b := startBox(t, dir)
 		err := b.Circle().Create(t.Context(), "Foxes", circle.BoxLocation{HouseName: "Den", BoxName: "fox"}, circle.UserDetails{LoginName: "fox", Password: testPassword})
-		if !errors.Is(err, circle.ErrAlreadyInCircle) || b.BoxInfo().ClaimCode != "" || slices.Contains(b.advertisedMDNSLabels(), localname.UnclaimedBoxLabel) {
+		if !errors.Is(err, circle.ErrAlreadyInCircle) || b.BoxInfo().ClaimCode != "" || slices.Contains(b.names.advertisedMDNSLabels(), localname.UnclaimedBoxLabel) {
 			t.Errorf("with %s it is new: %v, %+v", name, err, b.BoxInfo())
 		}
 		b.stop(t)
@@ -151,13 +151,13 @@ func TestDegraded_WithoutCircleState(t *testing.T) {
 	if s, light := b.currentPanel(t.Context()); light != panel.LEDError || s.ClaimCode.Value != "" || s.Title != "Mill Lane, hen" || !strings.Contains(s.StatusText, "account data is missing") {
 		t.Errorf("screen: %q, %q, code %q, light %v", s.Title, s.StatusText, s.ClaimCode.Value, light)
 	}
-	if !slices.Contains(b.advertisedMDNSLabels(), "hen") || b.wifiController.HotspotPassword() == "" {
-		t.Errorf("it answers to %q, or its own Wi-Fi is open", b.advertisedMDNSLabels())
+	if !slices.Contains(b.names.advertisedMDNSLabels(), "hen") || b.wifiController.HotspotPassword() == "" {
+		t.Errorf("it answers to %q, or its own Wi-Fi is open", b.names.advertisedMDNSLabels())
 	}
-	if b.raftNode.CollectGarbage(t.Context()) == nil {
+	if b.core.Node.CollectGarbage(t.Context()) == nil {
 		t.Error("it takes the bytes of the files for garbage")
 	}
-	if !b.firstBoot.ImportedSettings().PasswordReset.Requested || b.releaseManager.CheckHealth(t.Context()) == nil {
+	if !b.firstBoot.ImportedSettings().PasswordReset.Requested || b.core.Release.CheckHealth(t.Context()) == nil {
 		t.Error("the card's wish is forgotten, or a release on trial would stay")
 	}
 	b.stop(t)
@@ -185,7 +185,7 @@ func TestDegraded_WithoutKey(t *testing.T) {
 		t.Fatalf("not healed, or it begins anew all the same: %+v", now)
 	}
 	waitUntil(t, "the diary tells", func() bool {
-		lines, _ := b.statusMonitor.EventLog(nil, 1)
+		lines, _ := b.core.Status.EventLog(nil, 1)
 		return len(lines) > 0 && strings.Contains(lines[0].Description, "The security key for")
 	})
 	b.stop(t)
@@ -348,7 +348,7 @@ func TestServe_ReturnsFatalErrors(t *testing.T) {
 		"a second process":      func(c *Config) { c.StateDir = running.cfg.StateDir },
 		"the port of the pages": func(c *Config) { c.HTTPAddr = running.Addr() },
 		"the same, and stuck":   func(c *Config) { c.StateDir, c.HTTPAddr = broken, running.Addr() },
-		"the port for boxes":    func(c *Config) { c.P2PPort = running.p2pHost.Port() },
+		"the port for boxes":    func(c *Config) { c.P2PPort = running.core.Host.Port() },
 		"the port for visitors": func(c *Config) { c.HTTPSAddr = running.Addr() },
 	} {
 		cfg := testConfig(t.TempDir())
@@ -368,8 +368,8 @@ func TestCreateCircle_CanRetryAfterInterruption(t *testing.T) {
 	cancel()
 	for _, restart := range []bool{false, true} {
 		b := startBox(t, t.TempDir())
-		b.raftNode.Bootstrap(cancelledCtx, circlestate.CreateCircle{})
-		waitUntil(t, "a replica", func() bool { return b.raftNode.ViewCircleState(func(circlestate.View) error { return nil }) == nil })
+		b.core.Node.Bootstrap(cancelledCtx, circlestate.CreateCircle{})
+		waitUntil(t, "a replica", func() bool { return b.core.Node.ViewCircleState(func(circlestate.View) error { return nil }) == nil })
 		if restart {
 			b.stop(t)
 			b = startBox(t, b.cfg.StateDir)
@@ -383,7 +383,7 @@ func TestCreateCircle_CanRetryAfterInterruption(t *testing.T) {
 func TestDegraded_AcceptsWifiSettingsOnHotspot(t *testing.T) {
 	cfg := testConfig(t.TempDir())
 	cfg.WifiHardware = &wifisetup.Hardware{}
-	must(t, cfg.validate())
+	must(t, cfg.Validate())
 	a := &fallbackServer{machine: newMachine(cfg)}
 	a.degradedReason.Store(&degraded.Reason{Code: degraded.CodeStartFailed})
 	a.openFirstBoot(firstboot.Config{}, assumeBoxHasKeeper)
@@ -410,7 +410,7 @@ func TestPanel_ShowsReleaseTooOld(t *testing.T) {
 	cfg.ScreenAndLight.Light, cfg.UpdateConfig = fakeLight{d}, &update.Config{InstallTarget: onTrialSystem{}}
 	a, err := Open(cfg)
 	must(t, err)
-	a.releaseManager.IsReleaseTooOld = true
+	a.core.Release.IsReleaseTooOld = true
 	var wg sync.WaitGroup
 	wg.Go(func() { a.Run(t.Context()) })
 	t.Cleanup(wg.Wait)

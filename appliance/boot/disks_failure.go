@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"time"
 
+	"redhen/appliance/core"
 	"redhen/appliance/health/degraded"
-	"redhen/appliance/health/monitor"
 	"redhen/appliance/system/identity"
 	"redhen/board/disk"
 	"redhen/provision/bootconfig"
@@ -51,7 +51,7 @@ type stateDisk struct {
 
 func newStateDisk(cfg Config) *stateDisk {
 	d := &stateDisk{machineFS: cfg.MachineFS, dir: cfg.StateDir, pollInterval: cfg.DegradedRetryDelay / diskPollsPerRetry}
-	if device, ok := disk.DeviceOf(d.machineFS, canonicalPath(d.dir)); ok && device.IsConnected(d.machineFS) {
+	if device, ok := disk.DeviceOf(d.machineFS, core.CanonicalPath(d.dir)); ok && device.IsConnected(d.machineFS) {
 		d.device = device
 	}
 	return d
@@ -65,7 +65,7 @@ func (d *stateDisk) isDisconnected() bool {
 // isMountDead reports whether the state directory is currently on a device that sysfs does not list
 // as connected.
 func (d *stateDisk) isMountDead() bool {
-	device, ok := disk.DeviceOf(d.machineFS, canonicalPath(d.dir))
+	device, ok := disk.DeviceOf(d.machineFS, core.CanonicalPath(d.dir))
 	return ok && !device.IsConnected(d.machineFS)
 }
 
@@ -163,12 +163,4 @@ func (s *memorySettingsStore) Load() ([]byte, error) {
 func (s *memorySettingsStore) Save(content []byte) error {
 	s.content = content
 	return nil
-}
-
-// freeChunkSpace returns the free bytes on the disk that contains dir, for the chunk store. A disk
-// that has used all but its reserved inodes counts as full. The box then rejects new files or
-// passes them to other houses, and can still replace its own state files.
-func freeChunkSpace(dir string) (int64, error) {
-	space, err := monitor.ReadDiskSpace(dir)
-	return space.FreeForChunks(), err
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/core"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page/pagetest"
@@ -29,7 +30,7 @@ func mountFakeDisk(t *testing.T, root, dir, number string) (unplug func()) {
 	link, table := filepath.Join(root, "sys/dev/block", number), filepath.Join(root, "proc/self/mountinfo")
 	must(t, errors.Join(
 		os.MkdirAll(filepath.Dir(link), 0o700), os.MkdirAll(filepath.Dir(table), 0o700), os.Symlink("../../block/sda", link),
-		os.WriteFile(table+".new", []byte("30 1 "+number+" / "+canonicalPath(dir)+" rw - ext4 /dev/sda rw\n"), 0o600), os.Rename(table+".new", table),
+		os.WriteFile(table+".new", []byte("30 1 "+number+" / "+core.CanonicalPath(dir)+" rw - ext4 /dev/sda rw\n"), 0o600), os.Rename(table+".new", table),
 	))
 	return func() { must(t, os.Remove(link)) }
 }
@@ -102,7 +103,7 @@ func TestFallback_UsesRememberedState(t *testing.T) {
 	b := startBox(t, dir)
 	b.stop(t)
 	s := &supervisor{cfg: testConfig(t.TempDir()), onStarted: func(boxapi.BoxInfo) error { return nil }, remembered: b.rememberState()}
-	must(t, s.cfg.validate())
+	must(t, s.cfg.Validate())
 	must(t, s.startFallback(t.Context(), degraded.Reason{Code: degraded.CodeDiskDisconnected}, false, nil))
 	defer s.stopFallback()
 	name, networks := s.fallbackServer.identityRecord.Get().Name, s.fallbackServer.firstBoot.ImportedSettings().WifiNetworks

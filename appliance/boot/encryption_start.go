@@ -54,7 +54,7 @@ func (s *supervisor) waitForDiskKey(ctx context.Context, u *disklock.Unlocker) {
 		members = record.Members()
 	}
 	others := slices.DeleteFunc(members, func(m p2p.Member) bool { return m.Box == record.Box })
-	u.Wait(ctx, func(key ident.Key) p2p.Config { return s.cfg.hostConfig(key, false) }, others)
+	u.Wait(ctx, func(key ident.Key) p2p.Config { return s.cfg.HostConfig(key, false) }, others)
 }
 
 // migrate does a step of the migration that needs closed storage. If the step fails, the box starts

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"redhen/appliance/core"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/api/apiserver"
 	"redhen/appliance/frontend/api/boxapi"
@@ -51,7 +52,7 @@ func (s *supervisor) startFallback(ctx context.Context, reason degraded.Reason, 
 	}
 	f.socketListener, f.unlocker = socket, &s.unlocker
 	ctx, cancel := context.WithCancel(ctx)
-	var group errgroup.Group // a service that fails does not stop the others
+	var group errgroup.Group // a worker that fails does not stop the others
 	s.fallbackServer, s.stopFallback = f, sync.OnceFunc(func() {
 		cancel()
 		if err := group.Wait(); err != nil {
@@ -69,7 +70,7 @@ func (s *supervisor) startFallback(ctx context.Context, reason degraded.Reason, 
 		return err
 	}
 	f.openFirstBoot(firstBoot, assumeBoxHasKeeper)
-	startServices(ctx, ctx, &group, f.services())
+	startWorkers(ctx, ctx, &group, f.workers())
 	return s.notifyStarted(f.BoxInfo())
 }
 
@@ -82,23 +83,23 @@ func neverChanges() <-chan struct{} { return nil }
 // state is then unavailable, so there is no way to tell that the box has none.
 func assumeBoxHasKeeper() bool { return true }
 
-// services returns the services that let a keeper find the box and repair it.
-func (f *fallbackServer) services() []service {
+// workers returns the workers that let a keeper find the box and repair it.
+func (f *fallbackServer) workers() []core.Worker {
 	labels := func() []string { return append(slices.Clone(f.identityRecord.Get().MDNSLabels), localname.AnyBoxLabel) }
-	list := []service{
-		{name: "Wi-Fi", run: f.wifiController.Run},
-		{name: "Wi-Fi settings from USB", run: f.wifiController.ImportFromUSB},
-		{name: "screen", run: f.newScreenPresenter(f.screenState, neverChanges).Run},
-		{name: "mDNS", run: func(ctx context.Context) error { return f.runMDNSResponder(ctx, labels, neverChanges) }},
-		{name: "reset by SD card", run: func(ctx context.Context) error { return f.handleSDCardResetRequest(ctx, f.DegradedReason) }},
+	list := []core.Worker{
+		{Name: "Wi-Fi", Run: f.wifiController.Run},
+		{Name: "Wi-Fi settings from USB", Run: f.wifiController.ImportFromUSB},
+		{Name: "screen", Run: f.newScreenPresenter(f.screenState, neverChanges).Run},
+		{Name: "mDNS", Run: func(ctx context.Context) error { return f.runMDNSResponder(ctx, labels, neverChanges) }},
+		{Name: "reset by SD card", Run: func(ctx context.Context) error { return f.handleSDCardResetRequest(ctx, f.DegradedReason) }},
 	}
 	if f.httpListener != nil {
-		list = append(list, f.httpService(f.httpListener, f.networkHandler()))
+		list = append(list, f.httpWorker(f.httpListener, f.networkHandler()))
 	}
 	if f.socketListener != nil {
 		registry := ops.NewRegistry(ops.Config{Restriction: func(context.Context) (api.Modes, error) { return restrictionFor(f.DegradedReason()) }})
 		registry.Add(f.systemOperations(f.BoxInfo, func(context.Context) status.Report { return status.Report{} })...)
-		list = append(list, f.httpService(f.socketListener, apiserver.Server{Operations: registry, Logger: f.log}.SocketHandler()))
+		list = append(list, f.httpWorker(f.socketListener, apiserver.Server{Operations: registry, Logger: f.log}.SocketHandler()))
 	}
 	return list
 }

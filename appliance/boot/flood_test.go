@@ -37,7 +37,7 @@ func floodListener(t *testing.T, addr string) {
 func TestEventLog_RecordsRelayFloodOnce(t *testing.T) {
 	b := startBox(t, t.TempDir())
 	b.createCircle(t)
-	if err := b.gateway.SetPublicName(t.Context(), domain.Settings{Domain: "hens.test", DNSProvider: domain.ProviderManual, ACMEDirectoryURL: "https://127.0.0.1:1/dir"}); err != nil {
+	if err := b.core.Gateway.SetPublicName(t.Context(), domain.Settings{Domain: "hens.test", DNSProvider: domain.ProviderManual, ACMEDirectoryURL: "https://127.0.0.1:1/dir"}); err != nil {
 		t.Fatal(err)
 	}
 	r, err := relay.Open(relay.Config{
@@ -56,7 +56,7 @@ func TestEventLog_RecordsRelayFloodOnce(t *testing.T) {
 	})
 	name, port := r.IDAndPort()
 	at := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), uint16(port))
-	b.p2pHost.SetRentedRelays([]addrbook.RentedRelay{{Box: name, Addr: at}}, b.circle.EncodedRosterChain)
+	b.core.Host.SetRentedRelays([]addrbook.RentedRelay{{Box: name, Addr: at}}, b.core.Circle.EncodedRosterChain)
 	waitUntil(t, "the relay knows the name", func() bool { return r.ServesHost("hens.test") })
 	relayAddr, _ := r.VisitorAddr()
 	floodListener(t, relayAddr)
@@ -64,13 +64,13 @@ func TestEventLog_RecordsRelayFloodOnce(t *testing.T) {
 	b.waitForEvent(t, want)
 	openStream := func(ctx context.Context, _ ident.BoxID, _ string) (p2p.Stream, error) { // simulates a relay that has restarted and reports again
 		near, far := net.Pipe()
-		go b.gateway.HandleRelayFloodReport(ctx, name, pipeStream{far}) // ends when the stream does
+		go b.core.Gateway.HandleRelayFloodReport(ctx, name, pipeStream{far}) // ends when the stream does
 		return pipeStream{near}, nil
 	}
-	if err := ingress.SendFloodReport(t.Context(), openStream, b.boxIdentity.ID, ingress.FloodReport{RefusedCount: 500}); err != nil {
+	if err := ingress.SendFloodReport(t.Context(), openStream, b.core.BoxID, ingress.FloodReport{RefusedCount: 500}); err != nil {
 		t.Error(err)
 	}
-	lines, err := b.statusMonitor.EventLog(nil, 10)
+	lines, err := b.core.Status.EventLog(nil, 10)
 	events := slices.DeleteFunc(lines, func(l eventlog.Line) bool { return !pagetest.Contains(l.Description, "@diary.relay-flood") })
 	if err != nil || len(events) != 1 {
 		t.Errorf("the diary says so %d times: %+v, %v", len(events), events, err)

@@ -24,7 +24,7 @@ func TestFormatLevel_NotAdvertisedWhileOnTrial(t *testing.T) {
 	simulateTrialBoot(t, card)
 	b, loader := startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10), slot.NewUEFILoader(card, layout.SlotB)
 	m := release.New(release.Config{UpdaterConfig: &update.Config{InstallTarget: update.SDCardInstallTarget{Loader: loader}}, Dir: t.TempDir(), Logger: b.log})
-	m.AttachComponents(release.BoxComponents{Circle: b.circle, P2PHost: b.p2pHost})
+	m.AttachComponents(release.BoxComponents{Circle: b.core.Circle, P2PHost: b.core.Host})
 	cancelledCtx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := m.Hooks().SupportedFormatLevel(cancelledCtx); !errors.Is(err, context.Canceled) || m.GuaranteedFormatLevel() != 1 {
@@ -65,17 +65,17 @@ func (p pipeStream) Reset() error      { return p.Close() }
 func TestGift_DoesNotRefetchFailedRelease(t *testing.T) {
 	dir, card := t.TempDir(), newBootPartition(t)
 	giver := startBoxFromSlot(t, dir, card, layout.SlotA, 10)
-	if _, err := giver.releaseManager.Updater.Install(t.Context(), bytes.NewReader(buildUpdateFile(t, 11))); err != nil {
+	if _, err := giver.core.Release.Updater.Install(t.Context(), bytes.NewReader(buildUpdateFile(t, 11))); err != nil {
 		t.Fatal(err)
 	}
 	giver.waitForRestart(t)
 	simulateTrialBoot(t, card)
 	giver = startBoxFromSlot(t, dir, card, layout.SlotB, 11)
-	waitUntil(t, "the giver hands it on", func() bool { _, ok := giver.releaseManager.Updater.CurrentReleaseOffer(); return ok })
+	waitUntil(t, "the giver hands it on", func() bool { _, ok := giver.core.Release.Updater.CurrentReleaseOffer(); return ok })
 	fetchRelease := func(b *testBox) error {
 		here, there := net.Pipe()
-		go giver.releaseManager.Hooks().SendRelease(pipeStream{there}) // ends when the pipe does
-		return b.releaseManager.Hooks().ReceiveRelease(t.Context(), pipeStream{here})
+		go giver.core.Release.Hooks().SendRelease(pipeStream{there}) // ends when the pipe does
+		return b.core.Release.Hooks().ReceiveRelease(t.Context(), pipeStream{here})
 	}
 	dir, card = t.TempDir(), newBootPartition(t)
 	gift := startBoxFromSlot(t, dir, card, layout.SlotA, 10)

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"testing"
 
+	"redhen/appliance/feature/sitehost"
 	"redhen/appliance/feature/sitehost/site"
 	"redhen/appliance/public/domain"
 	"redhen/provision/testtier/testkit"
@@ -39,10 +40,10 @@ func startRenamedBox(t *testing.T) *renamedBox {
 
 	b := &renamedBox{testBox: startBox(t, t.TempDir(), func(c *Config) { c.HTTPSAddr = "127.0.0.1:0" }), t: t}
 	b.createCircle(t)
-	waitUntil(t, "the circle reaches its format level", func() bool { return b.raftNode.CircleFormatLevel() >= domain.MinFormatLevel })
-	anna, err := b.circle.Account("anna")
+	waitUntil(t, "the circle reaches its format level", func() bool { return b.core.Node.CircleFormatLevel() >= domain.MinFormatLevel })
+	anna, err := b.core.Circle.Account("anna")
 	b.check(err)
-	_, err = b.Sites().Create(t.Context(), anna.ID, site.CreateOptions{Title: "eggs"})
+	_, err = moduleOf[*sitehost.Module](b.testBox).Sites.Create(t.Context(), anna.ID, site.CreateOptions{Title: "eggs"})
 	b.check(err)
 	roots := b.storeCerts(strings.Replace(addr, ":", "-", 1), "old.test", "*.old.test", "new.test", "*.new.test")
 	b.former = domain.Settings{Domain: "old.test", Zone: "test", DNSProvider: domain.ProviderRFC2136, NameServer: addr, Resolvers: []string{addr}, ACMEDirectoryURL: "https://" + addr}
@@ -53,10 +54,10 @@ func startRenamedBox(t *testing.T) *renamedBox {
 	b.put("domain/settings", settings)
 	b.put("domain/verified/old.test/443", []byte("yes"))
 	for _, host := range []string{"old.test", "eggs.old.test", "new.test", "eggs.new.test"} {
-		waitUntil(t, "the certificate for "+host, func() bool { return b.gateway.CertManager.HasValidCert(host) })
+		waitUntil(t, "the certificate for "+host, func() bool { return b.core.Gateway.CertManager.HasValidCert(host) })
 	}
 	b.transport = &http.Transport{
-		DialContext:     func(context.Context, string, string) (net.Conn, error) { return net.Dial("tcp", b.gateway.Addr()) },
+		DialContext:     func(context.Context, string, string) (net.Conn, error) { return net.Dial("tcp", b.core.Gateway.Addr()) },
 		TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true,
 	}
 	return b
@@ -65,7 +66,7 @@ func startRenamedBox(t *testing.T) *renamedBox {
 func (b *renamedBox) check(err error) { b.t.Helper(); testkit.Must(b.t, err) }
 
 func (b *renamedBox) put(name string, value []byte) {
-	b.check(b.gateway.Vault.Put(b.t.Context(), name, value))
+	b.check(b.core.Vault.Put(b.t.Context(), name, value))
 }
 
 func (b *renamedBox) storeCerts(issuer string, names ...string) *x509.CertPool {
@@ -105,10 +106,10 @@ func TestFormerName_RedirectsPagesOnceTheNewNameWorks(t *testing.T) {
 	b.expect("GET", "https://old.test/login", 200, "")
 	b.expect("GET", "https://old.test/passkey", 200, "")
 	b.expect("GET", "https://eggs.old.test/", 303, "https://old.test/", "Sec-Fetch-Dest", "document", "Sec-Fetch-Mode", "navigate")
-	before := b.gateway.PublicURL()
+	before := b.core.Gateway.PublicURL()
 
 	b.put("domain/verified/new.test/8443", []byte("yes"))
-	if after := b.gateway.PublicURL(); before != "https://old.test" || after != "https://new.test:8443" {
+	if after := b.core.Gateway.PublicURL(); before != "https://old.test" || after != "https://new.test:8443" {
 		t.Errorf("the public URL changed from %q to %q", before, after)
 	}
 	b.expect("GET", "https://old.test/s/key?a=b%20c", 307, "https://new.test:8443/s/key?a=b%20c")
@@ -127,7 +128,7 @@ func TestEndFormerName_RevokesTheAppsThatStillUseIt(t *testing.T) {
 	b := startRenamedBox(t)
 	passwords := map[string]string{}
 	for _, app := range []string{"moved", "stayed", "digest", "unused"} {
-		_, password, err := b.circle.AddAppPassword(t.Context(), "anna", app)
+		_, password, err := b.core.Circle.AddAppPassword(t.Context(), "anna", app)
 		b.check(err)
 		passwords[app] = password
 	}
@@ -141,14 +142,14 @@ func TestEndFormerName_RevokesTheAppsThatStillUseIt(t *testing.T) {
 	challenge := b.expect("PROPFIND", "https://old.test/dav/", 401, "").Get("WWW-Authenticate")
 	b.expect("PROPFIND", "https://old.test/dav/", 207, "", "Authorization", digestForDAVRoot(challenge, passwords["digest"]))
 
-	if err := b.gateway.EndFormerName(t.Context(), domain.Settings{Domain: "new.test", Port: 8443}); err == nil {
+	if err := b.core.Gateway.EndFormerName(t.Context(), domain.Settings{Domain: "new.test", Port: 8443}); err == nil {
 		t.Error("the current name was accepted as a former name")
 	}
-	b.check(b.gateway.EndFormerName(t.Context(), b.former))
+	b.check(b.core.Gateway.EndFormerName(t.Context(), b.former))
 	for app, status := range map[string]int{"moved": 207, "unused": 207, "stayed": 401, "digest": 401} {
 		list(app, "new.test:8443", status)
 	}
-	waitUntil(t, "the former name's certificate is dropped", func() bool { return !b.gateway.CertManager.HasValidCert("old.test") })
+	waitUntil(t, "the former name's certificate is dropped", func() bool { return !b.core.Gateway.CertManager.HasValidCert("old.test") })
 }
 
 // digestForDAVRoot answers a Digest challenge for anna's PROPFIND of /dav/ (RFC 7616 §3.4.1).

@@ -60,7 +60,7 @@ func (b *testBox) overHotspot(t *testing.T, path string, form url.Values) *httpt
 		r.Method, r.Header = "POST", http.Header{"Content-Type": {"application/x-www-form-urlencoded"}, "Origin": {"http://" + hotspot.BoxIP}}
 	}
 	w := httptest.NewRecorder()
-	b.withCaptivePortal(b.webServer, b.hasOwnKeeper).ServeHTTP(w, r)
+	b.withCaptivePortal(b.frontends.webServer, b.hasOwnKeeper).ServeHTTP(w, r)
 	return w
 }
 
@@ -69,8 +69,8 @@ func (b *testBox) overHotspot(t *testing.T, path string, form url.Values) *httpt
 func TestGift_HotspotClaimNeedsCode(t *testing.T) {
 	giver := startBoxWithCard(t, bootconfig.Settings{TimeZone: "Asia/Tokyo"})
 	giver.createCircle(t)
-	typed := fmt.Sprintf("127.0.0.1:%d", giver.p2pHost.Port())
-	if err := giver.p2pHost.SetTypedAddr(giver.boxIdentity.ID, typed); err != nil {
+	typed := fmt.Sprintf("127.0.0.1:%d", giver.core.Host.Port())
+	if err := giver.core.Host.SetTypedAddr(giver.core.BoxID, typed); err != nil {
 		t.Fatal(err)
 	}
 	p, err := giver.Circle().PrepareGift(circle.GiftOptions{Location: circle.BoxLocation{HouseName: "Oak Street", BoxName: "oak"}, RecipientLogin: "gil", TimeZone: "Europe/Berlin"})
@@ -83,11 +83,11 @@ func TestGift_HotspotClaimNeedsCode(t *testing.T) {
 		t.Fatalf("a waiting gift was claimed without its code: %d", w.Code)
 	}
 	for end := time.Now().Add(testTimeout); !gift.Circle().IsUnclaimedGift(); time.Sleep(20 * time.Millisecond) {
-		if giver.Circle().Inviter().Approve(t.Context(), gift.boxIdentity.ID); time.Now().After(end) { // fails until the gift has asked
-			t.Fatalf("the gift has not joined: %+v", gift.FirstBoot().State())
+		if giver.Circle().Inviter().Approve(t.Context(), gift.core.BoxID); time.Now().After(end) { // fails until the gift has asked
+			t.Fatalf("the gift has not joined: %+v", gift.Core().FirstBoot.State())
 		}
 	}
-	if got := gift.p2pHost.TypedAddr(giver.boxIdentity.ID); got != typed {
+	if got := gift.core.Host.TypedAddr(giver.core.BoxID); got != typed {
 		t.Errorf("the gift knows its giver at %q", got)
 	}
 	gift.overHotspot(t, "/receive?code="+p.ClaimCode+"&"+form.Encode(), nil)
@@ -132,7 +132,7 @@ func TestGift_FromCardToFirstLogin(t *testing.T) {
 	if status, location := gift.acceptGift(t, strings.ToLower(p.ClaimCode)); status != http.StatusSeeOther || !strings.HasPrefix(location, "/") {
 		t.Fatalf("not taken with the code of the card: %d, to %q", status, location)
 	}
-	if gift.Circle().IsUnclaimedGift() || gift.FirstBoot().HasClaimCode() || gift.BoxInfo().ClaimCode != "" {
+	if gift.Circle().IsUnclaimedGift() || gift.Core().FirstBoot.HasClaimCode() || gift.BoxInfo().ClaimCode != "" {
 		t.Error("the gift does not know that it was taken")
 	}
 	if _, _, err := giver.Authenticator().Login(t.Context(), "gil", testPassword); err != nil {

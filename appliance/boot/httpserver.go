@@ -2,7 +2,6 @@ package boot
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -13,38 +12,19 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"redhen/appliance/account"
-	"redhen/appliance/account/audit"
 	"redhen/appliance/account/cookie"
-	"redhen/appliance/account/langpref"
+	"redhen/appliance/core"
 	"redhen/appliance/docs"
-	"redhen/appliance/feature/apps/nextcloud"
-	"redhen/appliance/feature/backups/usb"
-	"redhen/appliance/feature/buckets/s3"
-	"redhen/appliance/feature/maintenance"
-	"redhen/appliance/feature/services/email"
-	"redhen/appliance/feature/services/hosting"
-	"redhen/appliance/feature/services/oidc"
-	"redhen/appliance/feature/services/program"
-	"redhen/appliance/feature/services/servicehost"
-	"redhen/appliance/feature/services/tunnel"
-	"redhen/appliance/feature/sharing/activity"
-	"redhen/appliance/feature/sharing/activity/dailymail"
-	"redhen/appliance/feature/sharing/sharelink"
-	"redhen/appliance/feature/sitehost/access"
 	"redhen/appliance/files/integrity"
 	"redhen/appliance/frontend/api"
-	"redhen/appliance/frontend/api/boxapi"
+	"redhen/appliance/frontend/api/apiserver"
 	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/frontend/dav"
 	"redhen/appliance/frontend/hostguard"
-	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web"
 	"redhen/appliance/frontend/web/passkey"
-	"redhen/appliance/health/alert"
+	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
-	"redhen/appliance/system/firstboot"
-	"redhen/board/panel"
-	"redhen/images/layout"
 	"redhen/provision/ident"
 )
 
@@ -64,142 +44,141 @@ const (
 	codelessClaimDuration = 15 * time.Minute
 )
 
-// frontends holds the HTTP frontends and the services that only they use.
+// frontends serves the local API and the network. It implements [core.Frontends].
 type frontends struct {
-	claimCode        string          // code that a user enters to prove ownership of the box, to become its keeper or reset a forgotten password
-	languagePrefs    *langpref.Store // each user's preferred language
-	alertNotifier    *alert.Notifier
-	auditLog         *audit.Log
-	activityService  *activity.Service
-	oidcProvider     *oidc.Provider
-	serviceHost      *servicehost.Host
-	programHost      *hosting.Host
-	programManager   *program.Manager
-	serviceEmails    *email.Addresses
-	dailyMail        *dailymail.Mailer
-	dataDisks        *dataDiskManager    // nil unless the box runs from an SD card
-	usbDisks         *usb.Disks          // for backups; nil unless the box runs from an SD card
-	frontendServices sharedServices      // used by both the web UI and the Nextcloud frontend
-	nextcloudHandler *nextcloud.Frontend // only served if HTTP is enabled
-	s3Handler        *s3.Handler
-	claimGuard       page.ClaimGuard // decides who may become the keeper of a new box
+	*machine
+	core           *core.Core
+	condition      *condition
+	names          localNames
+	features       *features
+	operations     *ops.Registry
+	pendingModules []core.Module
 
-	// openFeatures collects these fields from the features.
-	operations       *ops.Registry
-	pages            web.Features
-	featureServices  []service
-	featureJobs      []func(context.Context) error
-	maintenancePages *maintenance.Pages
-
-	// The remaining fields are nil if HTTP is disabled.
-	webServer  *web.Server
-	siteGate   *access.Gate
-	shareLinks *sharelink.Manager
+	webServer *web.Server    // nil if HTTP is disabled
+	routes    *http.ServeMux // set when serving begins; HTTP and HTTPS have the same routes
 }
 
-// openFrontends opens the local API socket and creates the HTTP frontends. No request is answered
-// before serveFrontends runs.
+// openFrontends opens the local API socket and creates the web UI. No request is answered before the
+// box runs.
 func (a *Appliance) openFrontends() (err error) {
-	a.claimCode = newClaimCode()
-	if _, ok := a.cfg.UpdateConfig.SDCardInstallTarget(); ok {
-		a.dataDisks = a.newDataDiskManager()
-	}
-	a.usbDisks = a.newUSBDisks()
-	a.hasDisplay = a.cfg.ScreenAndLight.Screen != nil && panel.IsDisplayConnected(a.cfg.MachineFS)
 	if a.socketListener, err = a.cfg.ListenAPISocket(a.cfg.StateDir); err != nil {
 		return fmt.Errorf("open %s: %w", api.SocketName, err)
 	}
-	a.languagePrefs = langpref.New(a.spaceProvider, time.Now)
-	a.alertNotifier = a.newAlerter()
-	a.openOIDCProvider()
-	a.openSharedServices()
-	a.openActivityFeed()
-	a.nextcloudHandler = a.newNextcloudHandler()
-	a.s3Handler = s3.NewHandler(s3.Config{Node: a.raftNode, Box: a.boxIdentity.ID, Buckets: a.Buckets(), IsOwnHost: a.isOwnHost, ThrottleVisitor: a.gateway.VisitorBandwidthShaper.Throttle, Logger: a.log})
-	a.serviceHost = a.newServiceHost()
-	a.programHost = a.newProgramHost()
-	a.programManager = a.newProgramManager()
-	a.claimGuard = web.NewClaimPolicy("", a.codelessClaimWindow(), nil).WithAltCode(a.isValidClaimCode)
-	a.openFeatures()
-	if !a.servesHTTP() {
+	if !a.cfg.ServesHTTP() {
 		return nil
 	}
-	if a.webServer, err = web.New(a.webConfig(), a.pages); err != nil {
+	cfg, pages := a.frontends.webConfig(a.isValidClaimCode), a.features.pages()
+	addPendingPages(a.modules, &cfg, &pages)
+	if a.frontends.webServer, err = web.New(cfg, pages); err != nil {
 		return fmt.Errorf("listen for the web UI: %w", err)
 	}
 	return nil
 }
 
-// serveFrontends serves the local API and the network frontends until ctx is done. It then lets the
-// requests in progress finish.
-func (a *Appliance) serveFrontends(ctx context.Context) error {
+// run serves the local API and the network frontends until ctx is done. It then lets the
+// requests in progress finish. The workers count as such requests.
+func (f *frontends) run(ctx context.Context, workers []core.Worker, hasOwnKeeper func() bool) error {
 	group, ctx := errgroup.WithContext(ctx)
 	serve := func(l net.Listener, h http.Handler) {
-		group.Go(func() error { return a.serveListener(ctx, l, h) })
+		group.Go(func() error { return f.serveListener(ctx, l, h) })
 	}
-	serve(a.socketListener, a.delayUntilCaughtUp(integrity.Handler(a.apiServer().SocketHandler()), readsDataOverSocket))
-	if a.httpListener != nil {
-		serve(a.httpListener, a.withCaptivePortal(a.newNetworkHandler(ctx), a.hasOwnKeeper))
-		tlsListener, handler := a.gateway.TLSListener(), a.newNetworkHandler(ctx)
-		group.Go(func() error { return a.serveWithHeaderLimit(ctx, tlsListener, handler, cookie.ServerMaxHeaderBytes) })
-		group.Go(func() error { return a.webServer.Run(ctx) })
+	serve(f.socketListener, f.delayUntilCaughtUp(integrity.Handler(f.apiServer().SocketHandler()), readsDataOverSocket))
+	if f.httpListener != nil {
+		plain, handler := f.newNetworkHandler(ctx), f.newNetworkHandler(ctx)
+		serve(f.httpListener, f.withCaptivePortal(plain, hasOwnKeeper))
+		tlsListener := f.core.Gateway.TLSListener()
+		group.Go(func() error { return f.serveWithHeaderLimit(ctx, tlsListener, handler, cookie.ServerMaxHeaderBytes) })
+		group.Go(func() error { return f.webServer.Run(ctx) })
 	}
-	for _, run := range a.featureJobs {
-		group.Go(func() error { return run(ctx) })
-	}
+	startWorkers(ctx, ctx, group, workers)
 	return group.Wait()
 }
 
-// cancelRequestsOnDone wraps h so that its requests are also cancelled when ctx is done.
-func cancelRequestsOnDone(ctx context.Context, h http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		requestCtx, cancel := context.WithCancel(r.Context())
-		defer cancel()
-		defer context.AfterFunc(ctx, cancel)()
-		h.ServeHTTP(w, r.WithContext(requestCtx))
-	})
+// newNetworkHandler returns the handler for requests from the network. Anyone on the local network
+// can reach it, and so can anyone on the internet once remote access is set up. It builds the chain
+// from the inside out, so a request passes these lines from the last to the first.
+func (f *frontends) newNetworkHandler(ctx context.Context) http.Handler {
+	davHandler := f.newDAVHandler()
+	f.routes = f.newRoutes(ctx, davHandler)
+	handler := routeDAVDiscovery(davHandler, docs.WithManual(f.routes))
+	handler = f.features.wrap(core.StageRoutes, handler)
+	handler = integrity.Handler(handler)
+	handler = f.features.wrap(core.StageApps, handler)
+	// The earlier stages come before the refusal. They accept no account password, and browsers use
+	// them at custom domains and at the names of reverse proxies.
+	handler = hostguard.RefuseBrowsers(handler)
+	handler = f.withSiteIsolation(handler)
+	handler = f.features.wrap(core.StageDevices, handler)
+	handler = account.IdentifyDevices(handler)
+	handler = f.core.Gateway.RouteByHost(handler, http.HandlerFunc(f.webServer.ServeComingSoon), f.isAppRequest)
+	handler = f.features.wrap(core.StageRaw, handler)
+	handler = f.names.own().MarkForeign(handler)
+	handler = f.delayUntilLogApplied(ctx, handler)
+	return f.gateNetworkHandler(handler)
 }
 
-// newNetworkHandler returns the handler for requests from the network. Anyone on the local network
-// can reach it, and so can anyone on the internet once remote access is set up.
-func (a *Appliance) newNetworkHandler(ctx context.Context) http.Handler {
+func (f *frontends) newDAVHandler() http.Handler {
+	cfg := dav.Config{
+		Auth:                f.newPasswordAuthenticator(),
+		SpaceProvider:       f.core.Spaces,
+		LanguagePrefs:       f.core.Languages,
+		Logger:              f.log,
+		IsCircleStateBehind: func() bool { return f.core.Node.IsBehind(ident.CircleShard) },
+	}
+	addPendingDAV(f.pendingModules, &cfg)
+	return dav.NewHandler(cfg)
+}
+
+// newRoutes returns the routes of WebDAV, the features' protocols, the API and the pages.
+func (f *frontends) newRoutes(ctx context.Context, davHandler http.Handler) *http.ServeMux {
 	mux := http.NewServeMux()
-	davHandler := dav.NewHandler(dav.Config{
-		Auth:          a.newPasswordAuthenticator(),
-		SpaceProvider: a.spaceProvider, AlbumLister: a.Albums(), SiteLister: a.Sites(), Organizer: a.frontendServices.organizer, LanguagePrefs: a.languagePrefs, Logger: a.log,
-		IsCircleStateBehind: func() bool { return a.raftNode.IsBehind(ident.CircleShard) },
-	})
 	mux.Handle("/dav", davHandler)
 	mux.Handle("/dav/", davHandler)
-	a.oidcProvider.Register(mux)
-	if keys, err := passkey.New(a.passkeyConfig()); err != nil {
-		a.log.Error("cannot set up passkeys", "err", err)
+	f.features.mount(ctx, mux)
+	if keys, err := passkey.New(f.passkeyConfig()); err != nil {
+		f.log.Error("cannot set up passkeys", "err", err)
 	} else {
 		mux.Handle("/passkey", keys)
 		mux.Handle("/passkey/", keys)
 	}
-	mux.Handle("GET "+tunnel.Path, cancelRequestsOnDone(ctx, http.HandlerFunc(a.serviceHost.ServeRunner)))
-	mux.HandleFunc("GET /healthz", a.handleHealthz)
-	mux.Handle("/live/", cancelRequestsOnDone(ctx, a.webServer)) // these long-lived requests would delay shutdown
-	mux.Handle("/", a.withAPI(a.webServer))
-	handler := a.nextcloudHandler.Middleware(integrity.Handler(oidc.WithPreflight(routeDAVDiscovery(davHandler, docs.WithManual(mux)))))
-	// Sites and S3 come before the refusal. They accept no account password, and browsers use them at
-	// custom domains and at the names of reverse proxies.
-	handler = a.withSiteIsolation(hostguard.RefuseBrowsers(handler))
-	handler = a.frontendServices.devices.Middleware(handler)
-	handler = account.IdentifyDevices(handler)
-	handler = a.routeS3(mux, a.gateway.RouteByHost(handler, http.HandlerFunc(a.webServer.ServeComingSoon), a.isAppRequest))
-	return a.gateNetworkHandler(a.delayUntilLogApplied(ctx, a.ownNames().MarkForeign(handler)))
+	mux.HandleFunc("GET /healthz", f.handleHealthz)
+	mux.Handle("/live/", core.CancelRequestsOnDone(ctx, f.webServer)) // these long-lived requests would delay shutdown
+	mux.Handle("/", f.withAPI(f.webServer))
+	return mux
+}
+
+// HasRoute implements [core.Frontends].
+func (f *frontends) HasRoute(r *http.Request) bool {
+	announced := *r // a preflight belongs to the frontend of the request that will follow it
+	if r.Method == http.MethodOptions {
+		announced.Method = r.Header.Get("Access-Control-Request-Method")
+	}
+	_, pattern := f.routes.Handler(&announced)
+	return pattern != "/" || f.isAppRequest(r) || strings.HasPrefix(r.URL.Path+"/", docs.URLPrefix) || f.webServer.HasPage(r)
+}
+
+// IsOwnHost implements [core.Frontends].
+func (f *frontends) IsOwnHost(host string) bool {
+	return f.webServer == nil || f.webServer.IsOwnHost(host)
+}
+
+// Serve implements [core.Frontends].
+func (f *frontends) Serve(ctx context.Context, l net.Listener, h http.Handler) error {
+	return f.serveListener(ctx, l, h)
+}
+
+func (f *frontends) apiServer() apiserver.Server {
+	return apiserver.Server{Operations: f.operations, Logger: f.log}
 }
 
 // isAppRequest reports whether a request is for an interface that programs use, as opposed to a page.
-func (a *Appliance) isAppRequest(r *http.Request) bool {
+func (f *frontends) isAppRequest(r *http.Request) bool {
 	first, _, _ := strings.Cut(strings.TrimLeft(r.URL.Path, "/"), "/")
 	switch first {
 	case "dav", "v1", "metrics", "update", "healthz":
 		return true
 	}
-	return a.nextcloudHandler.Handles(r)
+	return f.features.isAppRequest(r)
 }
 
 // routeDAVDiscovery sends OPTIONS and PROPFIND requests to the WebDAV handler, whatever their path.
@@ -217,8 +196,8 @@ func routeDAVDiscovery(davHandler, next http.Handler) http.Handler {
 // handleHealthz responds once the node, on which the frontends depend, has answered a status query.
 // If a component hangs, the handler does not respond, and the supervisor that polls it restarts the
 // box.
-func (a *Appliance) handleHealthz(w http.ResponseWriter, r *http.Request) {
-	if _, err := a.raftNode.Status(r.Context()); err != nil {
+func (f *frontends) handleHealthz(w http.ResponseWriter, r *http.Request) {
+	if _, err := f.core.Node.Status(r.Context()); err != nil {
 		return // the client has stopped waiting
 	}
 	io.WriteString(w, "ok\n")
@@ -232,13 +211,13 @@ const logReplayTimeout = 10 * time.Second
 // applied its log and knows all its accounts again. Otherwise a user could be told that a correct
 // password is wrong after a power cut. If the peers are offline, the wait times out and the box
 // answers from the state that it has. Requests also wait for the box to catch up.
-func (a *Appliance) delayUntilLogApplied(ctx context.Context, h http.Handler) http.Handler {
-	h = a.delayUntilCaughtUp(h, func(r *http.Request) bool { return r.URL.Path != "/healthz" })
+func (f *frontends) delayUntilLogApplied(ctx context.Context, h http.Handler) http.Handler {
+	h = f.delayUntilCaughtUp(h, func(r *http.Request) bool { return r.URL.Path != "/healthz" })
 	replayCtx, cancel := context.WithTimeout(ctx, logReplayTimeout)
 	go func() { // ends at the timeout at the latest
 		defer cancel()
-		if err := a.raftNode.WaitCircleStateApplied(replayCtx); err != nil && ctx.Err() == nil {
-			a.log.Warn("serving requests before the raft log is fully applied", "err", err)
+		if err := f.core.Node.WaitCircleStateApplied(replayCtx); err != nil && ctx.Err() == nil {
+			f.log.Warn("serving requests before the raft log is fully applied", "err", err)
 		}
 	}()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -250,42 +229,27 @@ func (a *Appliance) delayUntilLogApplied(ctx context.Context, h http.Handler) ht
 	})
 }
 
-// BoxInfo returns the identity, addresses and setup state of this box.
-func (a *Appliance) BoxInfo() boxapi.BoxInfo {
-	b := boxapi.BoxInfo{ID: a.boxIdentity.ID, WebAddress: a.Addr(), PeerPort: a.p2pHost.Port(), PeerAddresses: a.p2pHost.Addrs(), MaxFormatLevel: layout.FormatLevel, DegradedReason: a.DegradedReason()}
-	if !b.DegradedReason.IsZero() {
-		return b
+// Notifications implements [core.Frontends].
+func (f *frontends) Notifications(r *http.Request, who ident.AccountID, login string) ([]status.Notification, error) {
+	list, err := f.webServer.AppNotifications(r, who, login)
+	reminder := f.core.Alerts.LastReminder(who)
+	for i := range list {
+		if list[i].Path == status.FaultsPath {
+			list[i].Reminder = reminder
+		}
 	}
-	b.ClaimCode, b.HasPrintedClaimCode, b.FirstBoot = a.claimCode, a.firstBoot.HasClaimCode(), boxapi.NewFirstBootStatus(i18n.English(), a.firstBoot.State())
-	if a.firstBoot.IsGift() {
-		b.ClaimCode = "" // a box prepared as a gift accepts only its printed code, not this one
-	}
-	b.CircleFormatLevel, _, _ = a.circle.FormatLevels() // zero if unknown
-	r := a.circle.Roster()
-	if r == nil {
-		return b
-	}
-	me, _ := r.Box(b.ID)
-	h, _ := r.House(me.House)
-	b.IsGift, b.HasLeftCircle = me.IsUnclaimedGift, a.circle.HasRetired()
-	if !b.IsGift && !b.HasLeftCircle && b.FirstBoot.Phase != firstboot.StageAwaitingNewPassword {
-		b.ClaimCode = ""
-	}
-	b.IsClaimed, b.CircleName, b.Name, b.HouseName = r.IsActive(b.ID) || me.Status.IsLockedOut(), r.Name(), me.Name, h.Name
-	return b
+	return append(list, f.core.Alerts.ResolvedNotices(who, i18n.FromContext(r.Context()))...), err
 }
 
-// errWebUINotServing means that the box's own web UI did not answer a health check.
-var errWebUINotServing = errors.New("the web UI is not responding")
+func (f *frontends) newPasswordAuthenticator() *dav.PasswordAuthenticator {
+	return dav.NewPasswordAuthenticator(f.core.Authenticator, account.DigestRealm, nil)
+}
 
-// checkWebUIServing returns an error if the box is degraded or its web UI does not answer /healthz. It
-// uses the IP address, because not every Linux system resolves the name localhost.
-func (a *Appliance) checkWebUIServing(ctx context.Context) error {
-	if why := a.DegradedReason(); !why.IsZero() {
-		return fmt.Errorf("the box is degraded: %s", why.Code)
+// passkeyConfig returns the configuration for passkey logins at the public name.
+func (f *frontends) passkeyConfig() passkey.Config {
+	return passkey.Config{
+		Store: f.core.Circle, SessionVerifier: f.core.Authenticator, PasskeyAuthenticator: f.core.Authenticator.NewPasskeyAuthenticator(), LanguagePrefs: f.core.Languages, Logger: f.log,
+		RelyingParty:  f.core.Gateway.RelyingParty,
+		IsPartitioned: f.core.Circle.Partitioned,
 	}
-	if a.httpListener != nil && boxapi.CheckWebServer(ctx, a.Addr()) != nil {
-		return errWebUINotServing
-	}
-	return nil
 }

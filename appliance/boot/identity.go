@@ -23,9 +23,9 @@ const identityRefreshInterval = time.Hour
 // members of its circle.
 func (a *Appliance) maintainIdentityRecord(ctx context.Context) error {
 	for {
-		changed := a.raftNode.CircleChanged()
-		if r := a.circle.Roster(); r != nil {
-			if err := a.identityRecord.Write(a.cfg.StateDir, a.boxIdentity.Key, a.buildIdentityRecord(ctx, r)); err != nil {
+		changed := a.core.Node.CircleChanged()
+		if r := a.core.Circle.Roster(); r != nil {
+			if err := a.identityRecord.Write(a.cfg.StateDir, a.core.Key, a.buildIdentityRecord(ctx, r)); err != nil {
 				a.log.Warn("cannot write identity record", "err", err) // the disk may be full; the record is needed only after a failure
 			}
 		}
@@ -39,9 +39,9 @@ func (a *Appliance) maintainIdentityRecord(ctx context.Context) error {
 }
 
 func (a *Appliance) buildIdentityRecord(ctx context.Context, r *roster.State) identity.Record {
-	me, _ := r.Box(a.boxIdentity.ID)
+	me, _ := r.Box(a.core.BoxID)
 	house, _ := r.House(me.House)
-	p := identity.Record{Box: a.boxIdentity.ID, Name: identity.DisplayName(house.Name, me.Name), MDNSLabels: localname.LabelsFor(r).BoxLabels(a.boxIdentity.ID)}
+	p := identity.Record{Box: a.core.BoxID, Name: identity.DisplayName(house.Name, me.Name), MDNSLabels: localname.LabelsFor(r).BoxLabels(a.core.BoxID)}
 	if a.cfg.ScreenAndLight.Screen != nil {
 		p.ScreenLanguage = a.screenTranslator(ctx).Lang()
 	}
@@ -54,9 +54,9 @@ func (a *Appliance) buildIdentityRecord(ctx context.Context, r *roster.State) id
 // reportKeyRepair records in the event log that the box key was repaired at startup, if it was. It
 // retries until the event is recorded or ctx is done.
 func (a *Appliance) reportKeyRepair(ctx context.Context) error {
-	key := fmt.Sprintf("%s %d", a.boxIdentity.ID, time.Now().UnixMilli())
-	for a.boxIdentity.WasKeyRepaired {
-		if info := a.BoxInfo(); info.IsClaimed && a.statusMonitor.LogEvent(ctx, eventlog.KeyRepairEvent(key, info.Name, info.HouseName)) == nil {
+	key := fmt.Sprintf("%s %d", a.core.BoxID, time.Now().UnixMilli())
+	for a.storage.identity.WasKeyRepaired {
+		if info := a.BoxInfo(); info.IsClaimed && a.core.Status.LogEvent(ctx, eventlog.KeyRepairEvent(key, info.Name, info.HouseName)) == nil {
 			break
 		}
 		if sleep.For(ctx, monitor.EventRetryDelay) != nil {
@@ -70,7 +70,7 @@ func (a *Appliance) reportKeyRepair(ctx context.Context) error {
 // terminated, if that happened. It retries until the event is recorded or ctx is done.
 func (a *Appliance) reportPreviousHang(ctx context.Context) error {
 	at, hung := layout.ReadHangMarker(a.cfg.MachineFS)
-	if !hung || !a.waitForCircleState(ctx) || a.raftNode.WaitCircleStateApplied(ctx) != nil {
+	if !hung || !a.condition.waitForCircleState(ctx) || a.core.Node.WaitCircleStateApplied(ctx) != nil {
 		return nil
 	}
 	a.log.Warn("redhen stopped responding and was restarted", "at", at)
@@ -80,7 +80,7 @@ func (a *Appliance) reportPreviousHang(ctx context.Context) error {
 			return nil // an unclaimed box has no event log
 		}
 		key := fmt.Sprintf("%s %d", info.ID, at.Unix())
-		if a.statusMonitor.LogEvent(ctx, eventlog.HangEvent(key, info.Name, info.HouseName)) == nil {
+		if a.core.Status.LogEvent(ctx, eventlog.HangEvent(key, info.Name, info.HouseName)) == nil {
 			return nil
 		}
 		if sleep.For(ctx, monitor.EventRetryDelay) != nil {

@@ -55,7 +55,7 @@ func invalidValues(b *testBox) []string {
 	return []string{
 		"", "0", "-1", "9223372036854775807", "\x00\xff", strings.Repeat("9", 300),
 		strings.Repeat("ab", 8), strings.Repeat("ab", 32), catalog.NodeID{}.String(), catalog.NodeID{7}.String(),
-		catalog.WriteID{Box: b.boxIdentity.Key.BoxID(), Incarnation: 1, Seq: 1 << 63}.String(),
+		catalog.WriteID{Box: b.core.Key.BoxID(), Incarnation: 1, Seq: 1 << 63}.String(),
 		"12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5",
 	}
 }
@@ -93,26 +93,26 @@ func (p routeProber) send(route, value, body string, header ...string) *httptest
 func TestRoutes_InvalidInputNeverCauses500(t *testing.T) {
 	b := startBox(t, t.TempDir())
 	b.createCircle(t)
-	token, _, err := b.authenticator.Login(t.Context(), "anna", testPassword)
+	token, _, err := b.core.Authenticator.Login(t.Context(), "anna", testPassword)
 	if err == nil {
-		token, _, err = b.authenticator.BindSessionToHost(token, "localhost")
+		token, _, err = b.core.Authenticator.BindSessionToHost(token, "localhost")
 	}
 	if code, _, _ := b.doRequest(t, "PUT", "/dav/anna/a.txt", testPassword, strings.NewReader("a")); err != nil || code != http.StatusCreated {
 		t.Fatal(code, err)
 	}
-	public := routeProber{t, b.newNetworkHandler(t.Context()), token, "http://localhost"}
+	public := routeProber{t, b.frontends.newNetworkHandler(t.Context()), token, "http://localhost"}
 	public.probeWebDAV(invalidValues(b))
 	public.probeWebUI(invalidValues(b))
 	if code := public.send("GET /get/anna/a.txt", "", "").Code; code != http.StatusOK {
 		t.Errorf("the walk lost its session or its file on the way: %d", code)
 	}
 	routeProber{t, newPasskeyHandler(t, b), token, "https://localhost"}.probePasskeys(invalidValues(b))
-	routeProber{t: t, handler: b.apiServer().SocketHandler(), baseURL: public.baseURL}.probeAPI(b.Operations().Operations(), invalidValues(b))
+	routeProber{t: t, handler: b.frontends.apiServer().SocketHandler(), baseURL: public.baseURL}.probeAPI(b.Operations().Operations(), invalidValues(b))
 }
 
 // newPasskeyHandler returns the passkey handler of a box whose public name is localhost.
 func newPasskeyHandler(t *testing.T, b *testBox) http.Handler {
-	cfg := b.passkeyConfig()
+	cfg := b.frontends.passkeyConfig()
 	cfg.RelyingParty = func(*http.Request) (account.RelyingParty, bool) {
 		return account.RelyingParty{Domain: "localhost", DisplayName: "Hens", Origins: []string{"https://localhost"}}, true
 	}

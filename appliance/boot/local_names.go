@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"redhen/appliance/core"
 	"redhen/appliance/frontend/hostguard"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
@@ -17,26 +18,32 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
+// localNames knows the host names of a box that has opened.
+type localNames struct {
+	*machine
+	core *core.Core
+}
+
 // allowedHostNames returns the host names, besides IP addresses, under which the web UI may be
 // requested. The box's primary name on the local network comes first, then the machine's names and
 // the public names, and last the box's other and former local names.
-func (a *Appliance) allowedHostNames() (names []string) {
-	labels := a.localHostNames()
+func (n localNames) allowedHostNames() (names []string) {
+	labels := n.localHostNames()
 	if len(labels) > 0 {
 		names = append(names, labels[0])
 	}
 	if host, err := os.Hostname(); err == nil {
 		names = append(names, host, host+".local")
 	}
-	names = append(names, a.gateway.DomainManager.HostNames()...)
+	names = append(names, n.core.Gateway.DomainManager.HostNames()...)
 	return append(names, labels[min(1, len(labels)):]...)
 }
 
-// ownNames returns the host names that are not foreign to this box.
-func (a *Appliance) ownNames() hostguard.Names {
+// own returns the host names that are not foreign to this box.
+func (n localNames) own() hostguard.Names {
 	return hostguard.Names{
-		Local:  func() []string { return append(a.machineHostNames(), a.localHostNames()...) },
-		Public: a.gateway.DomainManager.HostNames,
+		Local:  func() []string { return append(n.machineHostNames(), n.localHostNames()...) },
+		Public: n.core.Gateway.DomainManager.HostNames,
 	}
 }
 
@@ -50,11 +57,11 @@ func (m *machine) machineHostNames() []string {
 }
 
 // localHostNames returns the .local names of this box, the primary name first.
-func (a *Appliance) localHostNames() (names []string) {
-	if !a.cfg.EnableMDNSAndPortMapping {
+func (n localNames) localHostNames() (names []string) {
+	if !n.cfg.EnableMDNSAndPortMapping {
 		return nil
 	}
-	for _, label := range a.ownMDNSLabels() {
+	for _, label := range n.ownMDNSLabels() {
 		names = append(names, label+".local")
 	}
 	return names
@@ -83,13 +90,13 @@ func (m *machine) runMDNSResponder(ctx context.Context, labels func() []string, 
 }
 
 // advertisedMDNSLabels returns the labels for which this box answers mDNS queries.
-func (a *Appliance) advertisedMDNSLabels() []string {
-	if !a.circle.WasEverClaimed() {
+func (n localNames) advertisedMDNSLabels() []string {
+	if !n.core.Circle.WasEverClaimed() {
 		return []string{localname.AnyBoxLabel, localname.UnclaimedBoxLabel}
 	}
-	labels := a.ownMDNSLabels()
+	labels := n.ownMDNSLabels()
 	if len(labels) == 0 {
-		labels = a.identityRecord.Get().MDNSLabels
+		labels = n.identityRecord.Get().MDNSLabels
 	}
 	return append(slices.Clone(labels), localname.AnyBoxLabel)
 }
@@ -128,13 +135,13 @@ func (f *boxFinder) listAddresses(ctx context.Context) []netip.Addr {
 // renamed if its names are already taken in the other circle. Such a box keeps answering to its old
 // labels, because browsers and apps have saved them. It gives up an old label only if the box that
 // currently owns the label is on the same local network.
-func (a *Appliance) ownMDNSLabels() []string {
-	all := localname.LabelsFor(a.circle.Roster())
-	labels := slices.Clone(all.BoxLabels(a.boxIdentity.ID))
+func (n localNames) ownMDNSLabels() []string {
+	all := localname.LabelsFor(n.core.Circle.Roster())
+	labels := slices.Clone(all.BoxLabels(n.core.BoxID))
 	var formerLabels []string
-	_ = a.raftNode.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no former names
+	_ = n.core.Node.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no former names
 		for _, m := range v.CompletedMerges() {
-			if i := slices.IndexFunc(m.RenamedBoxOldNames, func(f circlestate.JoiningBoxPlan) bool { return f.Box == a.boxIdentity.ID }); i >= 0 {
+			if i := slices.IndexFunc(m.RenamedBoxOldNames, func(f circlestate.JoiningBoxPlan) bool { return f.Box == n.core.BoxID }); i >= 0 {
 				formerLabels = append(formerLabels, localname.DNSLabel(m.RenamedBoxOldNames[i].HouseName), localname.DNSLabel(m.RenamedBoxOldNames[i].Name))
 			}
 		}
@@ -142,7 +149,7 @@ func (a *Appliance) ownMDNSLabels() []string {
 	})
 	for _, label := range formerLabels {
 		ownsLabel := func(box ident.BoxID) bool { return slices.Contains(all.BoxLabels(box), label) }
-		if label != "" && !slices.Contains(labels, label) && !slices.ContainsFunc(lanPeers(a.p2pHost.LinkStatuses(), lan.CurrentInterfaces()), ownsLabel) {
+		if label != "" && !slices.Contains(labels, label) && !slices.ContainsFunc(lanPeers(n.core.Host.LinkStatuses(), lan.CurrentInterfaces()), ownsLabel) {
 			labels = append(labels, label)
 		}
 	}

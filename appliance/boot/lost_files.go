@@ -3,6 +3,7 @@ package boot
 import (
 	"context"
 
+	"redhen/appliance/core"
 	"redhen/appliance/files/audience"
 	"redhen/appliance/files/space"
 	"redhen/appliance/health/facts"
@@ -12,18 +13,18 @@ import (
 )
 
 // lostFiles returns the files whose content is lost, by space, for the status report.
-func (a *Appliance) lostFiles(ctx context.Context) map[ident.ShardID][]facts.LostFile {
+func lostFiles(ctx context.Context, c *core.Core) map[ident.ShardID][]facts.LostFile {
 	all := map[ident.ShardID][]facts.LostFile{}
-	for id, found := range a.raftNode.FilesWithMissingChunks() {
+	for id, found := range c.Node.FilesWithMissingChunks() {
 		all[id] = nil // the report tells a space without lost files from one that was not checked
 		if len(found) == 0 {
 			continue
 		}
-		grants, err := a.Albums().Audience().LoadSpace(ctx, id)
+		grants, err := c.Spaces.Audience().LoadSpace(ctx, id)
 		for _, f := range found {
 			lost := facts.LostFile{Path: f.Path, Node: f.Entry.Node, Author: f.Entry.Author}
 			if err == nil { // otherwise the author learns only the number of the files
-				lost.PathForAuthor = a.pathForAuthor(grants, f)
+				lost.PathForAuthor = pathForAuthor(c, grants, f)
 			}
 			all[id] = append(all[id], lost)
 		}
@@ -33,14 +34,14 @@ func (a *Appliance) lostFiles(ctx context.Context) map[ident.ShardID][]facts.Los
 
 // pathForAuthor returns the path under which the author of a file knows it, starting with the title
 // of the shared folder or album. It returns "" if the author cannot open the file.
-func (a *Appliance) pathForAuthor(grants *audience.Grants, f catalog.SearchResult) (path string) {
+func pathForAuthor(c *core.Core, grants *audience.Grants, f catalog.SearchResult) (path string) {
 	entry := space.Info{Path: "/" + f.Path, Author: f.Entry.Author, Props: f.Entry.DeadProps}
 	name, inside, ok := grants.PathFor(entry.Author, entry)
 	// mutant: name a lost file to an author who cannot open it
 	if !ok {
 		return ""
 	}
-	_ = a.raftNode.ViewCircleState(func(v circlestate.View) error { // on error, the file stays unnamed
+	_ = c.Node.ViewCircleState(func(v circlestate.View) error { // on error, the file stays unnamed
 		sp, _ := v.SpaceOrShareByName(name)
 		path = sp.Title + inside
 		return nil

@@ -8,12 +8,13 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"os"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"redhen/appliance/account"
-	"redhen/appliance/feature/apps/nextcloud"
+	"redhen/appliance/core"
 	"redhen/appliance/files/budget"
 	"redhen/appliance/frontend/drain"
 	"redhen/appliance/frontend/web/wifiui"
@@ -60,7 +61,7 @@ func newMachine(cfg Config) *machine {
 func (m *machine) openFirstBoot(cfg firstboot.Config, mayHaveKeeper func() bool) {
 	cfg.BootFaults, cfg.Logger = m.bootFaults(), m.log
 	if cfg.ImportedSettingsStore == nil { // nothing is imported into a store that the caller keeps in memory
-		cfg.ImportedSettingsStore = newSettingsStore(m.cfg.StateDir)
+		cfg.ImportedSettingsStore = core.NewSettingsStore(m.cfg.StateDir)
 		if m.cfg.BootDir != "" {
 			cfg.BootPartition = bootconfig.DirVolume(m.cfg.BootDir)
 		}
@@ -139,7 +140,7 @@ func (m *machine) serveWithHeaderLimit(ctx context.Context, l net.Listener, h ht
 	requestCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel() // cancels requests that outlast shutdownGracePeriod
 	srv := &http.Server{
-		Handler:           stall.Handler(drain.Handler(m.memoryBudget.Handler(m.detectProxy(identifyVisitor(nextcloud.WithoutMaintenanceStatus(h)))))),
+		Handler:           stall.Handler(drain.Handler(m.memoryBudget.Handler(m.detectProxy(identifyVisitor(m.wrapForFeatures(h)))))),
 		HTTP2:             &http.HTTP2Config{WriteByteTimeout: stall.Timeout, MaxConcurrentStreams: maxHTTP2Streams},
 		ReadHeaderTimeout: readHeaderTimeout,
 		IdleTimeout:       httpIdleTimeout,
@@ -171,6 +172,16 @@ func (m *machine) serveWithHeaderLimit(ctx context.Context, l net.Listener, h ht
 		return fmt.Errorf("serve %s: %w", l.Addr(), err)
 	}
 	return nil
+}
+
+// wrapForFeatures applies [core.EarlyHooks.WrapServer].
+func (m *machine) wrapForFeatures(h http.Handler) http.Handler {
+	for _, hooks := range m.cfg.Features.Early {
+		if hooks.WrapServer != nil {
+			h = hooks.WrapServer(h)
+		}
+	}
+	return h
 }
 
 // limitConns returns a hook for [http.Server.ConnState]. It refuses no new connection, because
@@ -244,4 +255,18 @@ func (m *machine) closeListeners() {
 			l.Close() // already closed if it was serving
 		}
 	}
+}
+
+// timeZoneName returns the IANA name of the box's time zone. It returns "" if the zone has no name
+// or is UTC, which means that nobody has set it.
+func (m *machine) timeZoneName() string {
+	name := m.localTime().Location().String()
+	if name == "Local" {
+		target, _ := os.Readlink("/etc/localtime") // without the link, the zone has no name
+		_, name, _ = strings.Cut(target, "zoneinfo/")
+	}
+	if strings.HasSuffix(name, "UTC") || strings.HasPrefix(name, "/") { // $TZ may name a file
+		return ""
+	}
+	return name
 }

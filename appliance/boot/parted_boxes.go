@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"redhen/appliance/core"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/lan"
@@ -60,13 +61,13 @@ func isOtherPublicAddr(ip netip.Addr, own []netip.AddrPort) bool {
 // recordPartedBoxes records the boxes that have not always shared this box's network, so that a visit
 // does not raise the fault "same-house". The record is the same as a keeper's confirmation, which boxes
 // of every format level honour. It runs until ctx is done.
-func (a *Appliance) recordPartedBoxes(ctx context.Context) error {
+func recordPartedBoxes(ctx context.Context, c *core.Core) error {
 	seen := newSightings()
-	for ctx.Err() == nil && !a.cfg.IsBehindProxy { // behind a proxy, addresses say nothing about places
-		changed := a.p2pHost.Changed()
-		for _, box := range seen.update(a.p2pHost.LinkStatuses(), lan.CurrentInterfaces(), a.p2pHost.Addrs()) {
-			if err := a.circle.RecordBoxInOtherHouse(ctx, box); err != nil {
-				a.log.Debug("cannot record that a box has been elsewhere", "box", box.Short(), "err", err)
+	for ctx.Err() == nil && !c.Config.IsBehindProxy { // behind a proxy, addresses say nothing about places
+		changed := c.Host.Changed()
+		for _, box := range seen.update(c.Host.LinkStatuses(), lan.CurrentInterfaces(), c.Host.Addrs()) {
+			if err := c.Circle.RecordBoxInOtherHouse(ctx, box); err != nil {
+				c.Log.Debug("cannot record that a box has been elsewhere", "box", box.Short(), "err", err)
 			}
 		}
 		_ = sleep.For(ctx, minPartedCheckInterval) // the loop checks ctx

@@ -20,7 +20,7 @@ import (
 func TestEventLog_RecordsPublicListenerFlood(t *testing.T) {
 	b := startBox(t, t.TempDir(), func(c *Config) { c.HTTPSAddr = "127.0.0.1:0" })
 	b.createCircle(t)
-	floodListener(t, b.gateway.Addr())
+	floodListener(t, b.core.Gateway.Addr())
 	b.waitForEvent(t, "Mill Lane received too many connections from the internet and blocked at least 200 of them.")
 }
 
@@ -83,27 +83,27 @@ func TestPublicListener_ServesCertWhilePartitioned(t *testing.T) {
 	duck.joinWithApproval(t, hen, circle.BoxLocation{HouseName: "Oak Street", BoxName: "duck"}, "bert")
 	// The certificate authority does not exist, so the box can serve only the certificate that the
 	// test stores.
-	err := hen.gateway.SetPublicName(t.Context(), domain.Settings{Domain: "hens.test", DNSProvider: domain.ProviderManual, ACMEDirectoryURL: "https://127.0.0.1:1/dir"})
+	err := hen.core.Gateway.SetPublicName(t.Context(), domain.Settings{Domain: "hens.test", DNSProvider: domain.ProviderManual, ACMEDirectoryURL: "https://127.0.0.1:1/dir"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	certificate, key, roots := newExpiringCert(t, "hens.test")
 	for ext, content := range map[string][]byte{"crt": certificate, "key": key, "json": []byte(`{"sans":["hens.test"]}`)} {
-		if err := hen.gateway.Vault.Put(t.Context(), "certs/certificates/127.0.0.1-1-dir/hens.test/hens.test."+ext, content); err != nil {
+		if err := hen.core.Vault.Put(t.Context(), "certs/certificates/127.0.0.1-1-dir/hens.test/hens.test."+ext, content); err != nil {
 			t.Fatal(err)
 		}
 	}
-	waitUntil(t, "the certificate comes to the other box", func() bool { return duck.gateway.CertManager.HasValidCert("hens.test") })
+	waitUntil(t, "the certificate comes to the other box", func() bool { return duck.core.Gateway.CertManager.HasValidCert("hens.test") })
 	duck.stop(t)
 	hen.stop(t)
 	duck = startBox(t, dir, withHTTPS)
 	var served *tls.Conn
 	waitUntil(t, "an answer", func() bool {
-		served, err = tls.Dial("tcp", duck.gateway.Addr(), &tls.Config{ServerName: "hens.test", RootCAs: roots})
+		served, err = tls.Dial("tcp", duck.core.Gateway.Addr(), &tls.Config{ServerName: "hens.test", RootCAs: roots})
 		return err == nil
 	})
 	served.Close()
-	if duck.gateway.CircleLeader(t.Context()) != "" {
+	if duck.core.Gateway.CircleLeader(t.Context()) != "" {
 		t.Error("the box is not apart")
 	}
 }

@@ -21,10 +21,10 @@ import (
 // an unclaimed box. If the box is in a circle with other boxes, FactoryReset returns
 // [circle.ErrAlreadyInCircle] and changes nothing.
 func (a *Appliance) FactoryReset() error {
-	if !a.circle.HasRetired() && !a.circle.IsBoxExcluded() && !a.circle.IsOnlyMember() {
+	if !a.core.Circle.HasRetired() && !a.core.Circle.IsBoxExcluded() && !a.core.Circle.IsOnlyMember() {
 		return circle.ErrAlreadyInCircle
 	}
-	if err := reset.Request(a.cfg.StateDir, a.boxIdentity.ID); err != nil {
+	if err := reset.Request(a.cfg.StateDir, a.core.BoxID); err != nil {
 		return err
 	}
 	a.signalReset()

@@ -51,7 +51,7 @@ func TestFinishPendingReset_DeletesOnlyCircleData(t *testing.T) {
 	dir := t.TempDir()
 	b := startBox(t, dir)
 	b.createCircle(t)
-	if err := errors.Join(b.SetPublicDHTEnabled(false), b.gateway.SetServeVisitors(false), os.MkdirAll(filepath.Join(dir, "update"), 0o700)); err != nil {
+	if err := errors.Join(b.core.Peers().SetPublicDHTEnabled(false), b.core.Gateway.SetServeVisitors(false), os.MkdirAll(filepath.Join(dir, "update"), 0o700)); err != nil {
 		t.Fatal(err)
 	}
 	b.stop(t)

@@ -19,28 +19,21 @@ func (m *machine) newScreenPresenter(state func(context.Context) screen.State, c
 
 // screenState collects what the screen shows about the box.
 func (a *Appliance) screenState(ctx context.Context) screen.State {
-	s := screen.State{BoxInfo: a.BoxInfo(), Translator: a.screenTranslator(ctx), Addrs: a.p2pHost.Addrs(), LastKnownName: a.identityRecord.Get().Name, IsReleaseTooOld: a.releaseManager.IsReleaseTooOld}
+	s := screen.State{BoxInfo: a.BoxInfo(), Translator: a.screenTranslator(ctx), Addrs: a.core.Host.Addrs(), LastKnownName: a.identityRecord.Get().Name, IsReleaseTooOld: a.core.Release.IsReleaseTooOld}
 	if s.BoxInfo.IsClaimed && !s.IsReleaseTooOld {
-		s.StatusReport, _ = a.statusMonitor.CachedReport(i18n.NewContext(ctx, s.Translator)) // without a report, the status sentence is empty
+		s.StatusReport, _ = a.core.Status.CachedReport(i18n.NewContext(ctx, s.Translator)) // without a report, the status sentence is empty
 	}
-	if a.handoverManager == nil {
-		return s
-	}
-	if s.KeyRecoveryCode = a.handoverManager.PresenceCode(); s.KeyRecoveryCode != "" {
-		state, _ := a.handoverManager.State() // on error the screen shows the key recovery code without the keeper's name
-		keeper, _ := state.FindKeeper(a.ownRosterEntry().KeeperID)
-		s.KeeperName = keeper.Name
-	}
+	a.features.onScreen(&s)
 	return s
 }
 
 // screenTranslator returns the translator for the screen. The box cannot know who reads the screen,
 // so it uses the language that the keeper has chosen for their account, if there is one.
 func (a *Appliance) screenTranslator(ctx context.Context) *i18n.Translator {
-	if a.circle.Roster() == nil || a.releaseManager.IsReleaseTooOld {
+	if a.core.Circle.Roster() == nil || a.core.Release.IsReleaseTooOld {
 		return a.lastScreenTranslator()
 	}
-	if chosen := a.languagePrefs.PreferredTranslator(ctx, a.ownRosterEntry().KeeperID); chosen != nil {
+	if chosen := a.core.Languages.PreferredTranslator(ctx, a.core.OwnRosterEntry().KeeperID); chosen != nil {
 		return chosen
 	}
 	return a.defaultScreenTranslator()

@@ -181,7 +181,7 @@ func TestScreen_UsesLanguageOfClaim(t *testing.T) {
 		t.Fatal(err)
 	}
 	resp.Body.Close()
-	if !b.circle.IsClaimed() {
+	if !b.core.Circle.IsClaimed() {
 		t.Fatalf("the claim failed with status %d", resp.StatusCode)
 	}
 	b.stop(t)

@@ -36,8 +36,11 @@ import (
 //   - The release is too old for the circle. Serve returns release.ErrTooOld when ctx is done, or at
 //     once if HTTP is disabled.
 func Serve(ctx context.Context, cfg Config, started func(boxapi.BoxInfo) error) error {
-	if err := cfg.validate(); err != nil {
+	if err := cfg.Validate(); err != nil {
 		return err
+	}
+	if cfg.OnRunning == nil {
+		cfg.OnRunning = func(*Appliance) {}
 	}
 	s := &supervisor{cfg: cfg, onStarted: started, stopFallback: func() {}}
 	defer func() { s.stopFallback() }()

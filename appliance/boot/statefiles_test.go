@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"redhen/appliance/core"
 	"redhen/appliance/system/disklock/datadir"
 	"redhen/appliance/system/reset"
 	"redhen/board/disk/fscrypt"
@@ -21,7 +22,7 @@ import (
 func withFakeFscrypt(c *Config) { c.Fscrypt = fscrypttest.Fake{} }
 
 func fakeDataDir(dir string) *datadir.Dir {
-	return newDataDir(Config{StateDir: dir, Fscrypt: fscrypttest.Fake{}})
+	return newDataDir(Config{Config: core.Config{StateDir: dir, Fscrypt: fscrypttest.Fake{}}})
 }
 
 // checkOpensWithLetter starts the box of newUsedStateDir, and returns its restore token.
@@ -30,10 +31,10 @@ func checkOpensWithLetter(t *testing.T, dir string, id ident.BoxID) (restoreToke
 	b := startBox(t, dir, withFakeFscrypt)
 	defer removeFiles(t, dir, statedir.ControlSocket)
 	defer b.stop(t)
-	if status, _, text := b.doRequest(t, "GET", "/dav/anna/letter.txt", testPassword, nil); text != letterContent || b.BoxInfo().ID != id || len(b.repairedStateFiles) > 0 {
-		t.Errorf("status %d at box %s; repaired %q", status, b.BoxInfo().ID, b.repairedStateFiles)
+	if status, _, text := b.doRequest(t, "GET", "/dav/anna/letter.txt", testPassword, nil); text != letterContent || b.BoxInfo().ID != id || len(b.storage.repairedStateFiles) > 0 {
+		t.Errorf("status %d at box %s; repaired %q", status, b.BoxInfo().ID, b.storage.repairedStateFiles)
 	}
-	return b.restoreDetector.RestoreToken(t.Context())
+	return b.core.RestoreDetector.RestoreToken(t.Context())
 }
 
 func TestOpen_EncryptedDirectory(t *testing.T) {
@@ -86,7 +87,7 @@ func TestOpen_EncryptedDirectory(t *testing.T) {
 func TestErasingSettingsStore_OverwritesThePreviousVersion(t *testing.T) {
 	dir := t.TempDir()
 	must(t, os.Mkdir(filepath.Join(dir, statedir.EncryptedDir), 0o700))
-	store := newSettingsStore(dir)
+	store := core.NewSettingsStore(dir)
 	must(t, store.Save([]byte("password")))
 	previous, err := os.Open(filepath.Join(dir, statedir.BootConfigFile))
 	must(t, err)

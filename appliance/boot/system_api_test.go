@@ -97,7 +97,7 @@ func TestAPI_ExplainsOutdatedReleaseOverTheNetwork(t *testing.T) {
 	cfg.UpdateConfig = &update.Config{InstallTarget: onTrialSystem{}}
 	a, err := Open(cfg)
 	must(t, err)
-	a.releaseManager.IsReleaseTooOld = true
+	a.core.Release.IsReleaseTooOld = true
 	var wg sync.WaitGroup
 	wg.Go(func() { a.Run(t.Context()) })
 	t.Cleanup(wg.Wait)

@@ -24,7 +24,7 @@ func TestUpdate_FoundAndInstalledByPages(t *testing.T) {
 	defer server.Close()
 	b := startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, running, func(c *Config) { c.UpdateConfig.IndexURL = server.URL + "/index" })
 	b.createCircle(t)
-	anna := pagetest.NewBrowser(t, b.webServer, b.Addr())
+	anna := pagetest.NewBrowser(t, b.frontends.webServer, b.Addr())
 	anna.PostForm("/login", "login", "anna", "password", testPassword)
 	anna.Get("/").WantText("@update.old.text")
 	anna.PostForm("/box/update/check").WantText("@install.index-unreachable", "@update.old")
@@ -46,7 +46,7 @@ func TestUpdate_FoundAndInstalledByPages(t *testing.T) {
 	anna.PostForm("/box/update/when", "when", "never")
 	anna.PostForm("/box/update/checks", "unattended", "yes")
 	wantPolicy(false, true)
-	if by := b.releaseManager.Updater.CheckState().UnattendedBy; by != testkit.Value(b.circle.Account("anna")).ID {
+	if by := b.core.Release.Updater.CheckState().UnattendedBy; by != testkit.Value(b.core.Circle.Account("anna")).ID {
 		t.Errorf("the setting belongs to the keeper %q", by)
 	}
 	anna.PostForm("/box/update/when", "when", "never")
@@ -58,7 +58,7 @@ func TestUpdate_FoundAndInstalledByPages(t *testing.T) {
 		t.Errorf("after the keeper has turned the check off: %+v, %v", u, err)
 	}
 
-	_, err = b.statusMonitor.FreshReport(t.Context()) // the pages reuse a report for a moment
+	_, err = b.core.Status.FreshReport(t.Context()) // the pages reuse a report for a moment
 	testkit.Must(t, err)
 	anna.Get("/").Submit("@update.install").WantText("@update.done|release=0.2")
 	b.waitForRestart(t)

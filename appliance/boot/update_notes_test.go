@@ -42,7 +42,7 @@ func newNotesTest(t *testing.T) *notesTest {
 	n.publish("0.2", testNotes)
 	n.testBox = startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10, func(c *Config) { c.UpdateConfig.IndexURL = n.url + "/index" })
 	n.createCircle(t)
-	n.anna = pagetest.NewBrowser(t, n.webServer, n.Addr())
+	n.anna = pagetest.NewBrowser(t, n.frontends.webServer, n.Addr())
 	n.anna.PostForm("/login", "login", "anna", "password", testPassword)
 	return n
 }
@@ -66,7 +66,7 @@ func TestUpdateNotes_ShownForReleaseOnTheWeb(t *testing.T) {
 	n := newNotesTest(t)
 	n.publish("0.1.1", "An earlier text.")
 	earlier := n.anna.PostForm("/box/update/check")
-	testkit.Value(n.statusMonitor.FreshReport(t.Context())) // the pages reuse a report for a moment
+	testkit.Value(n.core.Status.FreshReport(t.Context())) // the pages reuse a report for a moment
 	n.anna.Get("/").WantNo("@update.install").Click("@update.notes.open").WantHTML("An earlier text.")
 
 	n.publish("0.2", testNotes)

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"redhen/appliance/circle"
+	"redhen/appliance/feature/gifts"
+	"redhen/appliance/feature/maintenance"
 	"redhen/images/layout"
 	"redhen/images/update/selfupdate"
 	"redhen/images/update/selfupdate/updatetest"
@@ -43,7 +45,7 @@ func TestUpdate_UploadedByKeeper(t *testing.T) {
 	simulateTrialBoot(t, card)
 	b = startBoxFromSlot(t, dir, card, layout.SlotB, 11)
 	b.waitForEvent(t, "Hen at Mill Lane was updated to version 0.2.")
-	if trial, err := b.releaseManager.Updater.OnTrial(); err != nil || trial {
+	if trial, err := b.core.Release.Updater.OnTrial(); err != nil || trial {
 		t.Errorf("the new slot is on trial %t, %v", trial, err)
 	}
 	b.stop(t)
@@ -56,7 +58,7 @@ func TestUpdate_InstalledBoxFetchesFromCardBox(t *testing.T) {
 	dir, card := t.TempDir(), newBootPartition(t)
 	hen := startBoxFromSlot(t, dir, card, layout.SlotA, 10)
 	file := updatetest.BuildUpdate(t, 11, updatetest.StampedExecutable(t, 11, []byte("redhen")))
-	if _, err := hen.releaseManager.Updater.Install(t.Context(), bytes.NewReader(file)); err != nil {
+	if _, err := hen.core.Release.Updater.Install(t.Context(), bytes.NewReader(file)); err != nil {
 		t.Fatal(err)
 	}
 	hen.waitForRestart(t)
@@ -68,21 +70,21 @@ func TestUpdate_InstalledBoxFetchesFromCardBox(t *testing.T) {
 		c.UpdateConfig.InstallTarget = selfupdate.NewReleaseDir(c.StateDir, c.UpdateConfig.RunningRelease.ReleaseNumber)
 	}
 	oak := startBoxFromSlot(t, t.TempDir(), "", "", 10, installed)
-	if oak.releaseManager.Updater == nil || oak.dataDisks != nil || oak.sdCardWriter() != nil {
+	if oak.core.Release.Updater == nil || moduleOf[*maintenance.Module](oak).DataDisks != nil || gifts.NewSDCardWriter(oak.core) != nil {
 		t.Error("its keeper must be offered updates, but neither data disks nor SD cards")
 	}
-	if err := oak.releaseManager.Updater.PostponeAutoUpdates(time.Now().Add(time.Hour)); err != nil {
+	if err := oak.core.Release.Updater.PostponeAutoUpdates(time.Now().Add(time.Hour)); err != nil {
 		t.Fatal(err)
 	}
 	oak.joinPreapproved(t, hen)
-	waitUntil(t, "the friend knows where the first is", func() bool { return len(oak.p2pHost.AddrsOf(hen.p2pHost.Self())) > 0 })
-	if err := oak.releaseManager.Updater.PostponeAutoUpdates(time.Time{}); err != nil {
+	waitUntil(t, "the friend knows where the first is", func() bool { return len(oak.core.Host.AddrsOf(hen.core.Host.Self())) > 0 })
+	if err := oak.core.Release.Updater.PostponeAutoUpdates(time.Time{}); err != nil {
 		t.Fatal(err)
 	}
 	oak.waitForRestart(t)
 	oak = startBoxFromSlot(t, oak.cfg.StateDir, "", "", 11, installed)
 	waitUntil(t, "it hands the release on", func() bool {
-		o, _ := oak.releaseManager.Updater.CurrentReleaseOffer()
+		o, _ := oak.core.Release.Updater.CurrentReleaseOffer()
 		return o.UpdateFileSize == int64(len(file))
 	})
 	if _, err := selfupdate.ReadStamp(filepath.Join(oak.cfg.StateDir, "programs", "redhen-11")); err != nil {

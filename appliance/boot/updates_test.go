@@ -123,7 +123,7 @@ func (b *testBox) waitForRestart(t *testing.T) {
 func (b *testBox) waitForEvent(t *testing.T, want string) {
 	t.Helper()
 	testkit.Eventually(t, testTimeout, 20*time.Millisecond, func() error {
-		lines, err := b.statusMonitor.EventLog(nil, 10)
+		lines, err := b.core.Status.EventLog(nil, 10)
 		if err != nil || !slices.ContainsFunc(lines, func(l eventlog.Line) bool { return strings.Contains(l.Description, want) }) {
 			return fmt.Errorf("the event log does not say %q: %+v, %v", want, lines, err)
 		}
@@ -150,15 +150,15 @@ func TestUpdate_RollbackRecordedInEventLog(t *testing.T) {
 // that it reached before the update is not.
 func TestCheckHealth_RequiresPreviousPeer(t *testing.T) {
 	b := startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10)
-	if err := b.releaseManager.CheckHealth(t.Context()); err != nil {
+	if err := b.core.Release.CheckHealth(t.Context()); err != nil {
 		t.Errorf("a fresh box: %v", err)
 	}
 	b.createCircle(t)
-	testkit.Eventually(t, testTimeout, 20*time.Millisecond, func() error { return b.releaseManager.CheckHealth(t.Context()) })
+	testkit.Eventually(t, testTimeout, 20*time.Millisecond, func() error { return b.core.Release.CheckHealth(t.Context()) })
 	if err := os.WriteFile(filepath.Join(b.cfg.StateDir, statedir.InstalledUpdateFile), []byte(`{"release":"0.2","number":11,"links":["12D3KooWfriend"]}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := b.releaseManager.CheckHealth(t.Context()); !errors.Is(err, release.ErrPeersUnreachable) {
+	if err := b.core.Release.CheckHealth(t.Context()); !errors.Is(err, release.ErrPeersUnreachable) {
 		t.Errorf("without its friend: %v, want ErrPeersUnreachable", err)
 	}
 	b.stop(t)
@@ -242,32 +242,32 @@ func TestUpdate_SpreadsToPeer(t *testing.T) {
 	oak := startBoxFromSlot(t, oakDir, oakCard, layout.SlotA, 10, withFastUpdates)
 	oak.joinPreapproved(t, hen)
 	waitUntil(t, "the boxes are linked", func() bool {
-		return len(hen.releaseManager.ReachablePeers()) == 1 && len(oak.releaseManager.ReachablePeers()) == 1
+		return len(hen.core.Release.ReachablePeers()) == 1 && len(oak.core.Release.ReachablePeers()) == 1
 	})
 	// In this test a box gets a new port at each restart, so it must know the other box's address.
-	waitUntil(t, "the first knows where the friend is", func() bool { return len(hen.p2pHost.AddrsOf(oak.p2pHost.Self())) > 0 })
+	waitUntil(t, "the first knows where the friend is", func() bool { return len(hen.core.Host.AddrsOf(oak.core.Host.Self())) > 0 })
 
-	if err := oak.circle.SetSoftwareUpdateLock(t.Context(), time.Now().Add(time.Hour)); err != nil {
+	if err := oak.core.Circle.SetSoftwareUpdateLock(t.Context(), time.Now().Add(time.Hour)); err != nil {
 		t.Fatal(err)
 	}
 	waitUntil(t, "the first knows", func() bool {
-		return errors.Is(hen.releaseManager.SetUpdateLock(t.Context(), true), circle.ErrOtherBoxUpdating)
+		return errors.Is(hen.core.Release.SetUpdateLock(t.Context(), true), circle.ErrOtherBoxUpdating)
 	})
 	if status, _, text := hen.doRequest(t, "PUT", "/update", testPassword, bytes.NewReader(buildUpdateFile(t, 11))); status != 422 || !strings.Contains(text, "boxes update one at a time") {
 		t.Fatalf("while another is being updated: %d %s", status, text)
 	}
-	if err := oak.releaseManager.SetUpdateLock(t.Context(), false); err != nil {
+	if err := oak.core.Release.SetUpdateLock(t.Context(), false); err != nil {
 		t.Fatal(err)
 	}
-	waitUntil(t, "the first knows that the turn is free", func() bool { return hen.releaseManager.SetUpdateLock(t.Context(), true) == nil })
+	waitUntil(t, "the first knows that the turn is free", func() bool { return hen.core.Release.SetUpdateLock(t.Context(), true) == nil })
 	if status, _, text := hen.doRequest(t, "PUT", "/update", testPassword, bytes.NewReader(buildUpdateFile(t, 11))); status != 200 {
 		t.Fatalf("the keeper of the first: %d %s", status, text)
 	}
 	hen.waitForRestart(t)
 	simulateTrialBoot(t, card)
 	hen = startBoxFromSlot(t, dir, card, layout.SlotB, 11, withFastUpdates)
-	waitUntil(t, "the first hands it on", func() bool { _, ok := hen.releaseManager.Updater.CurrentReleaseOffer(); return ok })
-	first, _ := hen.releaseManager.Updater.CurrentReleaseOffer()
+	waitUntil(t, "the first hands it on", func() bool { _, ok := hen.core.Release.Updater.CurrentReleaseOffer(); return ok })
+	first, _ := hen.core.Release.Updater.CurrentReleaseOffer()
 	oak.waitForRestart(t)
 	if age := time.Since(time.UnixMilli(first.HealthySince)); age < 2*time.Second {
 		t.Errorf("the friend took it after %v", age)
@@ -275,11 +275,11 @@ func TestUpdate_SpreadsToPeer(t *testing.T) {
 	simulateTrialBoot(t, oakCard)
 	oak = startBoxFromSlot(t, oakDir, oakCard, layout.SlotB, 11, withFastUpdates)
 	oak.waitForEvent(t, "Oak at Oak Street was updated to version 0.2.")
-	waitUntil(t, "the friend hands it on", func() bool { _, ok := oak.releaseManager.Updater.CurrentReleaseOffer(); return ok })
-	if second, _ := oak.releaseManager.Updater.CurrentReleaseOffer(); second.HealthySince != first.HealthySince {
+	waitUntil(t, "the friend hands it on", func() bool { _, ok := oak.core.Release.Updater.CurrentReleaseOffer(); return ok })
+	if second, _ := oak.core.Release.Updater.CurrentReleaseOffer(); second.HealthySince != first.HealthySince {
 		t.Errorf("the friend counts from %d, the first from %d", second.HealthySince, first.HealthySince)
 	}
-	waitUntil(t, "the turn is given back", func() bool { w, err := oak.circle.BoxSettings(); return err == nil && w.UpdatingUntil == 0 })
+	waitUntil(t, "the turn is given back", func() bool { w, err := oak.core.Circle.BoxSettings(); return err == nil && w.UpdatingUntil == 0 })
 	hen.stop(t)
 	oak.stop(t)
 }
@@ -290,18 +290,18 @@ func TestUpdate_OnlyOneBoxAtATime(t *testing.T) {
 	hen, oak := startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10), startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10)
 	hen.createCircle(t)
 	oak.joinPreapproved(t, hen)
-	if err := hen.releaseManager.SetUpdateLock(t.Context(), true); err != nil {
+	if err := hen.core.Release.SetUpdateLock(t.Context(), true); err != nil {
 		t.Fatal(err)
 	}
 	waitUntil(t, "the other knows", func() (knows bool) {
-		err := oak.raftNode.ViewCircleState(func(v circlestate.View) error {
-			knows = v.IsOtherBoxUpdating(oak.p2pHost.Self(), time.Now().UnixMilli())
+		err := oak.core.Node.ViewCircleState(func(v circlestate.View) error {
+			knows = v.IsOtherBoxUpdating(oak.core.Host.Self(), time.Now().UnixMilli())
 			return nil
 		})
 		return err == nil && knows
 	})
 	hen.stop(t)
-	_, err := oak.releaseManager.Updater.Install(t.Context(), bytes.NewReader(buildUpdateFile(t, 11)))
+	_, err := oak.core.Release.Updater.Install(t.Context(), bytes.NewReader(buildUpdateFile(t, 11)))
 	if message := update.DescribeError(nil, err); !strings.Contains(message, "boxes update one at a time") {
 		t.Errorf("while the other restarts: %q, %v", message, err)
 	}
@@ -354,7 +354,7 @@ func TestBootFaults_ShownOnPageAndInStatus(t *testing.T) {
 		t.Errorf("the first page does not say so: %s", page)
 	}
 	b.createCircle(t)
-	r, err := b.statusMonitor.Report(t.Context())
+	r, err := b.core.Status.Report(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

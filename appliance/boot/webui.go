@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"redhen/appliance/feature/sitehost/siteloginui"
+	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/lan"
@@ -15,30 +15,33 @@ import (
 )
 
 // webConfig returns the dependencies of the pages that package web serves itself.
-func (a *Appliance) webConfig() web.Config {
+func (f *frontends) webConfig(isValidClaimCode func(string) bool) web.Config {
 	cfg := web.Config{
-		BoxID: a.boxIdentity.ID, Circle: a.circle, CircleRecords: a.circle, BoxInviter: a.circle.Inviter(),
-		Operations: a.operations, SessionService: a.authenticator, StatusReporter: a.statusMonitor, SpaceOpener: a.spaceProvider, LanguagePrefs: a.languagePrefs, DomainManager: a.gateway, Diagnoser: a.p2pHost,
-		ClaimGuard: a.claimGuard, Handover: a.handoverManager, Splits: a.splitManager,
-		SetupCodeGuard: web.NewClaimPolicy("", 0, nil).WithAltCode(func(code string) bool { return a.isValidClaimCode(code) || a.firstBoot.MatchesResetPassword(code) }),
-		FirstBoot:      a.firstBoot, Inheritor: a.firstBoot, GiverLink: a.p2pHost, HostNames: a.allowedHostNames,
-		ListNearbyBoxes: func() []ident.BoxID { return lanPeers(a.p2pHost.LinkStatuses(), lan.CurrentInterfaces()) },
-		Now:             a.localTime, MonotonicNow: time.Now, Logger: a.log,
-		Power: a.cfg.Power, OnSetup: a.setupLanguage.save, OnPasswordLogin: siteloginui.RecordAuthTime(a.oidcProvider),
-		IsCatchingUp: a.raftNode.IsAnyShardBehind,
+		BoxID: f.core.BoxID, Circle: f.core.Circle, CircleRecords: f.core.Circle, BoxInviter: f.core.Circle.Inviter(),
+		Operations: f.operations, SessionService: f.core.Authenticator, StatusReporter: f.core.Status, SpaceOpener: f.core.Spaces, LanguagePrefs: f.core.Languages, DomainManager: f.core.Gateway, Diagnoser: f.core.Host,
+		ClaimGuard:     f.core.ClaimGuard,
+		SetupCodeGuard: page.NewClaimPolicy("", 0, nil).WithAltCode(func(code string) bool { return isValidClaimCode(code) || f.firstBoot.MatchesResetPassword(code) }),
+		FirstBoot:      f.firstBoot, Inheritor: f.firstBoot, GiverLink: f.core.Host, HostNames: f.names.allowedHostNames,
+		ListNearbyBoxes: func() []ident.BoxID { return lanPeers(f.core.Host.LinkStatuses(), lan.CurrentInterfaces()) },
+		Now:             f.localTime, MonotonicNow: time.Now, Logger: f.log,
+		Power: f.cfg.Power, OnSetup: f.setupLanguage.save, OnPasswordLogin: f.features.onPasswordLogin,
+		IsCatchingUp: f.core.Node.IsAnyShardBehind,
 	}
-	if a.boxIdentity.IsKeyless {
-		cfg.ReadOnlyReason = a.DegradedReason
+	if f.core.IsKeyless {
+		cfg.ReadOnlyReason = f.condition.degradedReason
 	} else {
-		cfg.Shaper, cfg.QueryFreeBytesByBox, cfg.DiskLock = a.gateway.VisitorBandwidthShaper, a.raftNode.FreeBytesByBox, a.diskLock
+		cfg.Shaper, cfg.QueryFreeBytesByBox, cfg.DiskLock = f.core.Gateway.VisitorBandwidthShaper, f.core.Node.FreeBytesByBox, f.core.DiskLock
 	}
-	if a.dataDisks != nil {
-		cfg.DiskAdopter, cfg.BootsFromSDCard = a.dataDisks, true
+	cfg.BootsFromSDCard = f.cfg.BootsFromSDCard()
+	for _, feature := range f.features.all() {
+		if feature.DiskAdopter != nil {
+			cfg.DiskAdopter = feature.DiskAdopter
+		}
 	}
-	if a.wifiController != nil {
-		cfg.WifiController = a.wifiController
+	if f.wifiController != nil {
+		cfg.WifiController = f.wifiController
 	}
-	if a.cfg.EnableMDNSAndPortMapping {
+	if f.cfg.EnableMDNSAndPortMapping {
 		cfg.FindUnclaimedBoxAddrs = (&boxFinder{label: localname.UnclaimedBoxLabel, queryMDNS: localname.Lookup, now: time.Now}).listAddresses
 		cfg.FindBoxAddrs = (&boxFinder{label: localname.AnyBoxLabel, queryMDNS: localname.Lookup, now: time.Now}).listAddresses
 	}

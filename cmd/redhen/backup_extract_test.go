@@ -73,14 +73,14 @@ func TestBackupExtract_EqualsTheExportAndSurvivesDamage(t *testing.T) {
 		testkit.Must(t, err)
 		return files
 	}
-	summer, err := box.Albums().CreateAlbum(ctx, anna.ID, album.CreateOptions{Title: "Été/2024"})
+	summer, err := albumsOf(box).CreateAlbum(ctx, anna.ID, album.CreateOptions{Title: "Été/2024"})
 	testkit.Must(t, err)
 	video := make([]byte, 2*chunk.MaxSize+5)
 	rand.NewChaCha8([32]byte{}).Read(video)
 	put(summer.SpaceName, "/a.jpg", importertest.FakeJPEG(1, 100, time.Time{}))
 	put("anna", "/empty", nil)
 	files := put("anna", "/video.mp4", video)
-	_, err = box.Organizer().AddCollection(ctx, files, organizer.KindCalendar, "Choir", "#112233", "")
+	_, err = organizerOf(box).AddCollection(ctx, files, organizer.KindCalendar, "Choir", "#112233", "")
 	testkit.Must(t, errors.Join(err, putKeysAsObjects(ctx, objects, []string{"a//b:c", "../../up"})))
 
 	var added backupapi.BackupCode

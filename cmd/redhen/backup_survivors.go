@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"sync"
 
-	"redhen/appliance/boot"
+	"redhen/appliance/feature/backups"
 	"redhen/appliance/feature/backups/rebuild"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
@@ -35,7 +35,7 @@ func (a *app) warnOfSurvivor(ctx context.Context, c *rebuild.Circle) {
 // survivorDirectories returns the options for the search. It uses the IPFS directory unless the blank
 // box or the box that made the backup has turned that off. The Mainline directory is of no use here.
 func survivorDirectories(stateDir string, ofBackup rebuild.IPFSChoice) p2p.DirectoryOptions {
-	own := boot.ReadIPFSChoice(stateDir, slog.New(slog.DiscardHandler))
+	own := backups.ReadIPFSChoice(stateDir, slog.New(slog.DiscardHandler))
 	return ofBackup.Restrict(own.Restrict(p2p.DirectoryOptions{DisableMainline: true}))
 }
 

@@ -44,13 +44,13 @@ func TestExport_AllAndByTitleCanBeImported(t *testing.T) {
 		testkit.Must(t, err)
 		return files
 	}
-	summer, err := box.Albums().CreateAlbum(ctx, anna.ID, album.CreateOptions{Title: "Été 2024"})
+	summer, err := albumsOf(box).CreateAlbum(ctx, anna.ID, album.CreateOptions{Title: "Été 2024"})
 	testkit.Must(t, err)
 	put(summer.SpaceName, "/a.jpg", 1, "note", "x")
 	put("anna", "/a.jpg", 1, photometa.CaptionProp, "Eggs")
 	put("anna", "/a.jpg.xmp", 2, "note", "x")
 	files := put("anna", "/"+long+".jpg", 3, photometa.VisibilityProp, "hidden")
-	choir, err := box.Organizer().AddCollection(ctx, files, organizer.KindCalendar, "Choir", "#112233", "")
+	choir, err := organizerOf(box).AddCollection(ctx, files, organizer.KindCalendar, "Choir", "#112233", "")
 	testkit.Must(t, errors.Join(err, putKeysAsObjects(ctx, objects, []string{"a//b:c"})))
 
 	said, err := redhen("export", "anna", out+"/all", "--all")
@@ -95,7 +95,7 @@ func TestExport_AllAndByTitleCanBeImported(t *testing.T) {
 		t.Errorf("imported %d hidden photos, and %d with a caption and an album", hidden, inAlbum)
 	}
 
-	_, err = box.Albums().CreateAlbum(ctx, anna.ID, album.CreateOptions{Title: "Été 2024"})
+	_, err = albumsOf(box).CreateAlbum(ctx, anna.ID, album.CreateOptions{Title: "Été 2024"})
 	testkit.Must(t, err)
 	if _, err := redhen("export", "Été 2024", out+"/twice"); exitCode(err) != 2 || !strings.Contains(err.Error(), summer.SpaceName) {
 		t.Errorf("with two albums of one title: %v", err)

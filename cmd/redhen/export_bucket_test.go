@@ -40,7 +40,7 @@ func runBoxWithBucket(t *testing.T, dir string) (*appliance.Appliance, *api.Clie
 	if _, err := bucketapi.CreateBucket.Call(t.Context(), client, bucketapi.CreateBucketRequest{As: "anna", Name: "backups"}); err != nil {
 		t.Fatal(err)
 	}
-	b, err := box.Buckets().ByName(t.Context(), "backups")
+	b, err := bucketsOf(box).ByName(t.Context(), "backups")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ import (
 	"strconv"
 	"strings"
 
-	"redhen/appliance/boot"
+	"redhen/appliance"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/public/relay"
 	"redhen/appliance/public/relay/relayapi"
@@ -59,7 +59,7 @@ func (f *relayFlags) fillFromSettings(settings map[string]string) {
 		f.publicIPs = strings.Split(ips, ",")
 	}
 	port, _ := strconv.Atoi(settings["REDHEN_P2P"])
-	f.p2pPort = cmp.Or(f.p2pPort, port, boot.DefaultP2PPort)
+	f.p2pPort = cmp.Or(f.p2pPort, port, appliance.DefaultP2PPort)
 }
 
 // installOptions returns the settings to store, given the result of f.identity.
@@ -116,7 +116,7 @@ func (c cloudInitFlags) parse(ownPath string) (install.CloudInit, error) {
 
 // printCloudInit writes the file to standard output and the instructions to standard error.
 func (a *app) printCloudInit(ctx context.Context, ownPath string, f relayFlags, cloud cloudInitFlags) error {
-	f.p2pPort = cmp.Or(f.p2pPort, boot.DefaultP2PPort)
+	f.p2pPort = cmp.Or(f.p2pPort, appliance.DefaultP2PPort)
 	cfg, join, err := f.parse("", a.stderr)
 	if err := cmp.Or(f.requireCircles(), err); err != nil {
 		return err

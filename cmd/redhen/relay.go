@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/boot"
+	"redhen/appliance"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/public/relay"
 	"redhen/appliance/public/relay/dnszone"
@@ -32,7 +32,7 @@ func (a *app) relayCommand() *cobra.Command {
 		Use: "relay", Short: "Run a relay, which gives circles remote access from a server with a public address", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.runRelay(cmd.Context(), f) },
 	}
-	cmd.Flags().IntVar(&f.p2pPort, "p2p", boot.DefaultP2PPort, "TCP and UDP port for the boxes (0 = any free one)")
+	cmd.Flags().IntVar(&f.p2pPort, "p2p", appliance.DefaultP2PPort, "TCP and UDP port for the boxes (0 = any free one)")
 	cmd.Flags().StringVar(&f.listenIP, "listen", "", "IP address on which to listen for boxes (default all)")
 	cmd.Flags().StringVar(&f.httpsAddr, "https", autoHTTPSFlagValue, `host:port for HTTPS visitors of the circles ("" = off; auto = port 443)`)
 	cmd.Flags().StringVar(&f.httpAddr, "http", autoHTTPSFlagValue, `host:port that redirects visitors to HTTPS ("" = off; auto = port 80 if --https uses port 443)`)

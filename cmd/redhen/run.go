@@ -18,7 +18,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance"
-	"redhen/appliance/boot"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/gateway"
@@ -64,7 +63,7 @@ func (a *app) runCommand() *cobra.Command {
 	}
 	cmd.Flags().StringVar(&f.httpAddr, "http", defaultHTTPAddr(), `host:port of the web pages ("" = off)`)
 	cmd.Flags().StringVar(&f.httpsAddr, "https", autoHTTPSFlagValue, `host:port for HTTPS visitors from the internet ("" = off; auto = ports 443 and 8443 if they are free and --http uses port 80)`)
-	cmd.Flags().IntVar(&f.p2pPort, "p2p", boot.DefaultP2PPort, "TCP and UDP port for the other boxes (0 = any free one)")
+	cmd.Flags().IntVar(&f.p2pPort, "p2p", appliance.DefaultP2PPort, "TCP and UDP port for the other boxes (0 = any free one)")
 	cmd.Flags().StringVar(&f.bootDir, "boot", "", "mount point of the card's FAT partition, which holds the box's settings")
 	cmd.Flags().BoolVar(&f.useScreenAndLED, "panel", false, "show the box's state on this machine's screen and LED, if it has them")
 	cmd.Flags().BoolVar(&f.manageWifi, "wifi", false, "join the Wi-Fi networks named on the card; for machines without another Wi-Fi manager")

@@ -3,6 +3,7 @@
 package spaceprovider
 
 import (
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
 	"redhen/raftnode"
@@ -13,3 +14,11 @@ import (
 func FolderStore(node *raftnode.Node, share circlestate.Share, member ident.AccountID) space.Store {
 	return Provider{raftNode: node}.folderConfig(circlestate.Space{FolderShare: &share}, member).Store
 }
+
+var (
+	_ album.MemberTrashLister = localContentStore{}
+	_ album.ChangeLister      = localContentStore{}
+	_ album.ChangeLister      = folderStore{}
+
+	_ album.OwnTrashedFileLister = folderStore{}
+)

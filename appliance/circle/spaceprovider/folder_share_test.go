@@ -49,7 +49,7 @@ const (
 func withShare(t *testing.T, where membersBox, fn func(e shareEnv)) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(30 * 365 * 24 * time.Hour) // to a date that boxes accept
-		w := appliancetest.New(t, appliancetest.Config{EnableWebUI: true})
+		w := newSimulation(t, appliancetest.Config{EnableWebUI: true})
 		e := shareEnv{Env: w, t: t, oak: w.StartBox("oak", "Oak Street", w.Net.AddMachine())}
 		e.oak.CreateCircle("Henhouse", "keeper")
 		if e.box = e.oak; where != sameBox {
@@ -113,7 +113,7 @@ func (e shareEnv) addOwner(where membersBox) ident.AccountID {
 
 func (e shareEnv) shareFolder(path string) album.Album {
 	e.t.Helper()
-	a, err := e.oak.Albums().ShareFolder(e.t.Context(), e.anna, path, []circlestate.SpaceMember{{Account: e.bert, Permission: circlestate.PermissionAdd, CanEdit: true}})
+	a, err := albumsOf(e.oak).ShareFolder(e.t.Context(), e.anna, path, []circlestate.SpaceMember{{Account: e.bert, Permission: circlestate.PermissionAdd, CanEdit: true}})
 	e.must(err)
 	e.WaitSettled()
 	return a
@@ -312,7 +312,7 @@ func TestFolderShare_NestedSharesDoNotOverlap(t *testing.T) {
 func (e shareEnv) waitForMounts(want string) {
 	e.t.Helper()
 	e.WaitUntil("bert has the folders "+want, time.Minute, func() bool {
-		list, _ := e.box.Albums().ListForUser(e.bert)
+		list, _ := albumsOf(e.box).ListForUser(e.bert)
 		var names []string
 		for _, a := range list {
 			names = append(names, a.FolderName)
@@ -361,8 +361,8 @@ func TestWatchShares_FollowsTheFolder(t *testing.T) {
 		time.Sleep(time.Minute)
 		e.wantErr("locked", errOf(e.own.Remove(ctx, "/Back/Food/soup.txt", none)), space.ErrLocked)
 		before := e.stat(e.own, "/").ETag()
-		e.wantErr("a member ends it", e.box.Albums().SoftDelete(ctx, e.bert, e.share.SpaceName), space.ErrReadOnly)
-		e.must(e.oak.Albums().SoftDelete(ctx, e.anna, e.share.SpaceName))
+		e.wantErr("a member ends it", albumsOf(e.box).SoftDelete(ctx, e.bert, e.share.SpaceName), space.ErrReadOnly)
+		e.must(albumsOf(e.oak).SoftDelete(ctx, e.anna, e.share.SpaceName))
 		e.waitForMounts("")
 		e.WaitUntil("the lock is released", time.Minute, func() bool { locks, err := e.own.Locks(ctx); return err == nil && len(locks) == 0 })
 		e.wantErr("write after the end", errOf(fs.Mkdir(ctx, "/x", none)), space.ErrNotFound)
@@ -377,12 +377,12 @@ func TestWatchShares_EndsTheShareOfAPurgedFolder(t *testing.T) {
 		ctx, files := e.t.Context(), e.oak.RaftNode().Space(e.share.StorageID())
 		count := func() int {
 			time.Sleep(10 * time.Second)
-			list, err := e.oak.Albums().SharedOrSuspendedByUser(e.anna)
+			list, err := albumsOf(e.oak).SharedOrSuspendedByUser(e.anna)
 			e.must(err)
 			return len(list)
 		}
 		// The folder of the second share is unknown, as if its house had not returned yet.
-		e.must(e.oak.Albums().SetShareMembers(ctx, circlestate.Share{Space: e.share.StorageID(), Folder: [16]byte{1}}, e.share.Members[1]))
+		e.must(albumsOf(e.oak).SetShareMembers(ctx, circlestate.Share{Space: e.share.StorageID(), Folder: [16]byte{1}}, e.share.Members[1]))
 		e.ok(e.own.Remove(ctx, "/Private", space.WriteOptions{}))
 		inTrash := count()
 		trash, err := files.ListTrash(ctx, "", 1)
@@ -405,7 +405,7 @@ func TestWatchShares_NoticesAPurgeRightAfterTheDeletion(t *testing.T) {
 		_, _, err = files.Write(ctx, e.anna, catalog.Op{Kind: catalog.Purge, PurgeRefs: []catalog.TrashRef{trash[0].Ref()}}, 0)
 		e.must(err)
 		time.Sleep(10 * time.Second)
-		if list, err := e.oak.Albums().SharedOrSuspendedByUser(e.anna); err != nil || len(list) != 0 {
+		if list, err := albumsOf(e.oak).SharedOrSuspendedByUser(e.anna); err != nil || len(list) != 0 {
 			e.t.Errorf("%d shares remain, error %v", len(list), err)
 		}
 	})
@@ -463,7 +463,7 @@ func TestAlbumContributor_IfMatchReachesNoOtherFile(t *testing.T) {
 			Space: sp, Replicas: []placement.Replica{{ID: 1, Box: e.oak.ID(), Role: placement.Voter}},
 		}}))
 		e.WaitSettled()
-		e.must(e.oak.Albums().SetMemberPermission(ctx, e.anna, sp.Name, circlestate.SpaceMember{Account: e.bert, Permission: circlestate.PermissionAdd}))
+		e.must(albumsOf(e.oak).SetMemberPermission(ctx, e.anna, sp.Name, circlestate.SpaceMember{Account: e.bert, Permission: circlestate.PermissionAdd}))
 		e.WaitSettled()
 		owner, err := e.oak.Space(ctx, e.anna, sp.Name)
 		e.must(err)

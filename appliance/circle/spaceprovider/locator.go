@@ -3,23 +3,22 @@ package spaceprovider
 import (
 	"slices"
 
-	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// spaceLocator tells the photo library which boxes hold which spaces.
-type spaceLocator struct {
-	*raftnode.Node
-	box ident.BoxID
+// Locator says which boxes hold which spaces.
+type Locator struct {
+	node *raftnode.Node
+	box  ident.BoxID
 }
 
 // LocalSpaces returns the spaces of which this box has a replica. It omits sites, because their
 // images are not users' photos.
-func (l spaceLocator) LocalSpaces() (held []ident.ShardID, _ error) {
-	err := l.ViewCircleState(func(v circlestate.View) error {
+func (l Locator) LocalSpaces() (held []ident.ShardID, _ error) {
+	err := l.node.ViewCircleState(func(v circlestate.View) error {
 		for _, sp := range v.Spaces() {
 			if sp.Site == nil && sp.Bucket == nil && slices.Contains(replicaHolders(v, sp.ID), l.box) {
 				held = append(held, sp.ID)
@@ -32,8 +31,8 @@ func (l spaceLocator) LocalSpaces() (held []ident.ShardID, _ error) {
 
 // Holders returns the boxes that have a replica of a space, or nil while the circle state is
 // unavailable.
-func (l spaceLocator) Holders(id ident.ShardID) (boxes []ident.BoxID) {
-	_ = l.ViewCircleState(func(v circlestate.View) error {
+func (l Locator) Holders(id ident.ShardID) (boxes []ident.BoxID) {
+	_ = l.node.ViewCircleState(func(v circlestate.View) error {
 		boxes = replicaHolders(v, id)
 		return nil
 	})
@@ -51,9 +50,13 @@ func replicaHolders(v circlestate.View, id ident.ShardID) (boxes []ident.BoxID) 
 }
 
 // ReadOnlyView returns a read-only view of a space.
-func (l spaceLocator) ReadOnlyView(id ident.ShardID) *space.FS {
-	return space.New(space.Config{Store: raftSpaceStore{Space: l.Space(id), raftNode: l.Node}, ReadOnly: true})
+func (l Locator) ReadOnlyView(id ident.ShardID) *space.FS {
+	return space.New(space.Config{Store: raftSpaceStore{Space: l.node.Space(id), raftNode: l.node}, ReadOnly: true})
 }
 
-// SpaceLocator returns the component that tells the photo library where the spaces are stored.
-func (p Provider) SpaceLocator() photolib.SpaceLocator { return spaceLocator{p.raftNode, p.box} }
+// CircleChanged returns a channel that is closed when the results of the other methods may have
+// changed.
+func (l Locator) CircleChanged() <-chan struct{} { return l.node.CircleChanged() }
+
+// SpaceLocator returns the component that says where the spaces are stored.
+func (p Provider) SpaceLocator() Locator { return Locator{p.raftNode, p.box} }

@@ -50,7 +50,7 @@ func TestFolderShare_ReportsAndRestoresWhatIsTaken(t *testing.T) {
 		e.wantFile(fs, "/cakes/contract.txt", "his")
 		e.wantErr("beside the restored file", errOf(fs.Stat(ctx, "/cakes/secret.txt")), space.ErrNotFound)
 
-		e.must(e.oak.Albums().SoftDelete(ctx, e.anna, e.share.SpaceName))
+		e.must(albumsOf(e.oak).SoftDelete(ctx, e.anna, e.share.SpaceName))
 		bert.WaitForText("/shared/activity", "anna stopped sharing “Recipes” with you")
 		time.Sleep(time.Minute)
 		e.shareFolder("/Private/Recipes")
@@ -93,7 +93,7 @@ func TestFolderShare_MemberRestoresOwnFilesFromADeletedFolder(t *testing.T) {
 		e.wantFile(own, "/Recipes (restored)/drafts/thesis.txt", thesis)
 		e.wantFile(own, "/Recipes (restored)/letter.txt", "letter")
 
-		e.must(e.oak.Albums().SetShareMembers(ctx, *e.share.Share, circlestate.SpaceMember{Account: e.bert}))
+		e.must(albumsOf(e.oak).SetShareMembers(ctx, *e.share.Share, circlestate.SpaceMember{Account: e.bert}))
 		bert.WaitForText("/albums/restore", "@deleted-share.none")
 	})
 }
@@ -115,7 +115,7 @@ func TestMemberQuota_BoundsWhatIsStoredWithOthers(t *testing.T) {
 	withShare(t, noReplica, func(e shareEnv) {
 		ctx, none, fs := e.t.Context(), space.WriteOptions{}, e.open(e.share)
 		members := []circlestate.SpaceMember{{Account: e.bert, Permission: circlestate.PermissionAdd}}
-		summer, err := e.oak.Albums().CreateAlbum(ctx, e.anna, album.CreateOptions{Title: "Summer", Members: members})
+		summer, err := albumsOf(e.oak).CreateAlbum(ctx, e.anna, album.CreateOptions{Title: "Summer", Members: members})
 		e.must(err)
 		keeper, err := e.oak.Circle().Account("keeper")
 		e.must(err)
@@ -165,7 +165,7 @@ func TestMemberQuota_BoundsWhatIsStoredWithOthers(t *testing.T) {
 		wantRefusal("in a house that is cut off", upload(atOak), true)
 		e.oak.Machine.SetUnplugged(false)
 		e.WaitSettled()
-		e.must(e.oak.Albums().Leave(ctx, e.bert, summer.SpaceName))
+		e.must(albumsOf(e.oak).Leave(ctx, e.bert, summer.SpaceName))
 		time.Sleep(10 * time.Second)
 		e.must(upload(fs))
 	})

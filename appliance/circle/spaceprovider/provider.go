@@ -1,5 +1,5 @@
 // Package spaceprovider opens the spaces of a circle for the frontends. It looks a space up in the
-// circle state, applies the account's rights and the rules for albums and sites, and connects the
+// circle state, applies the account's rights and the [Rules] of features, and connects the
 // resulting [space.FS] to the Raft node.
 package spaceprovider
 
@@ -7,15 +7,13 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
-	"redhen/appliance/feature/albums/album"
-	"redhen/appliance/feature/sitehost/site"
+	"redhen/appliance/files/audience"
 	"redhen/appliance/files/space"
-	"redhen/appliance/files/trash"
 	"redhen/provision/ident"
 	"redhen/raftnode"
-	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/storage/chunk"
 	"redhen/raftnode/storage/manifest"
@@ -28,60 +26,18 @@ type Provider struct {
 	box        ident.BoxID
 	chunkStore *chunk.Store
 	nameLocks  *space.NameLocks
+	rules      *atomic.Pointer[Rules] // never holds nil
 }
 
 // New returns the provider for the box with the given ID, whose chunks are in the given store.
 func New(node *raftnode.Node, box ident.BoxID, chunks *chunk.Store) Provider {
-	return Provider{node, box, chunks, &space.NameLocks{}}
-}
-
-// Albums returns the albums and shared folders of the circle.
-func (p Provider) Albums() album.Albums { return album.New(p.raftNode, p.fullAccessConfig) }
-
-// Sites returns the websites of the circle.
-func (p Provider) Sites() site.Sites {
-	return site.New(site.Config{CircleState: p.raftNode, Box: p.box, UnrestrictedView: p.fullAccessConfig})
-}
-
-// TrashPurger returns the component that permanently deletes files from the trash of any space.
-func (p Provider) TrashPurger(now func() time.Time) trash.Purger {
-	open := func(sp circlestate.Space) trash.Store {
-		underlying := raftSpaceStore{Space: p.raftNode.Space(sp.ID), raftNode: p.raftNode}
-		if sp.Name == circlestate.AlbumSpaceName(sp.ID) {
-			return sharedSpaceTrashStore{album.HideReactions(underlying), underlying}
-		}
-		if sp.Site != nil {
-			return sharedSpaceTrashStore{site.HideStagingFiles(underlying), underlying}
-		}
-		return underlying
-	}
-	openAlbum := func(sp circlestate.Space, user ident.AccountID) *space.FS {
-		return p.Albums().RestrictedFS(sp, user, sp.PermissionOf(user))
-	}
-	return trash.Purger{CircleState: p.raftNode, OpenStore: open, OpenAlbum: openAlbum, Now: now}
-}
-
-// sharedSpaceTrashStore is the store through which the trash accesses an album or a hosted website.
-// The embedded Store hides internal files, such as reactions and staged files. Estimates of how
-// many bytes a purge would free use the unfiltered underlying store.
-type sharedSpaceTrashStore struct {
-	space.Store
-	underlying raftSpaceStore
-}
-
-// EstimatePurge returns the contents that purging the nodes would delete, and the number of bytes
-// that this would free.
-func (s sharedSpaceTrashStore) EstimatePurge(ctx context.Context, nodes []catalog.NodeID) ([]manifest.Fingerprint, int64, error) {
-	return s.underlying.EstimatePurge(ctx, nodes)
-}
-
-// QueryRetained answers a query about the trash and the old versions.
-func (s sharedSpaceTrashStore) QueryRetained(ctx context.Context, q catalog.RetainedQuery) (catalog.RetainedPage, error) {
-	return s.underlying.QueryRetained(ctx, q)
+	p := Provider{node, box, chunks, &space.NameLocks{}, &atomic.Pointer[Rules]{}}
+	p.rules.Store(&Rules{})
+	return p
 }
 
 // SpaceNames returns the name of the space that holds an account's own files. Album spaces have
-// random names, and are listed by [Provider.Albums] instead.
+// random names, and are not listed.
 func (p Provider) SpaceNames(_ context.Context, account ident.AccountID) (names []string, err error) {
 	err = p.raftNode.ViewCircleState(func(v circlestate.View) error {
 		acc, _ := v.Account(account)
@@ -117,6 +73,26 @@ func (p Provider) ReadOnlySpace(id ident.ShardID) (*space.FS, error) {
 	})
 }
 
+// PersonalSpace returns a view of a user's own space that acts for another account, or for the user.
+// The caller must have checked that the actor may have that access.
+func (p Provider) PersonalSpace(owner, actor ident.AccountID, readOnly bool) (*space.FS, error) {
+	find := func(v circlestate.View) (circlestate.Space, bool) {
+		a, _ := v.Account(owner)
+		return v.Space(a.PersonalSpace)
+	}
+	return p.openView(find, func(circlestate.Space) (ident.AccountID, circlestate.Permission) {
+		if readOnly {
+			return actor, circlestate.PermissionView
+		}
+		return actor, circlestate.PermissionManage
+	})
+}
+
+// Audience returns the service that says who can read the files of any space of the circle.
+func (p Provider) Audience() audience.Service {
+	return audience.NewService(p.raftNode, p.FullAccessConfig)
+}
+
 // spaceLookup finds a space in the circle state.
 type spaceLookup func(circlestate.View) (circlestate.Space, bool)
 
@@ -133,6 +109,7 @@ func spaceByID(id ident.ShardID) spaceLookup {
 // [space.ErrNotFound] if the space does not exist, was deleted or is a bucket, or if the account
 // has no permission.
 func (p Provider) openView(find spaceLookup, accessFor func(circlestate.Space) (ident.AccountID, circlestate.Permission)) (fs *space.FS, err error) {
+	rules := p.rules.Load()
 	err = p.raftNode.ViewCircleState(func(v circlestate.View) error {
 		sp, ok := find(v)
 		who, right := accessFor(sp)
@@ -142,14 +119,16 @@ func (p Provider) openView(find spaceLookup, accessFor func(circlestate.Space) (
 			return space.ErrNotFound
 		case sp.Bucket != nil:
 			return &space.CodedError{Cause: space.ErrNotFound, Code: "bucket-files"}
+		case v.IsAlbum(sp) && rules.Albums == nil, sp.Site != nil && rules.Sites == nil:
+			return space.ErrNotFound
 		case v.IsAlbum(sp):
-			fs = p.Albums().RestrictedFS(sp, who, right)
+			fs = rules.Albums.RestrictedFS(sp, who, right)
 		case sp.Site != nil && right < circlestate.PermissionManage: // only managers see a website's files; visitors go through the website's own access check
 			return space.ErrNotFound
 		case sp.Site != nil:
-			fs = p.Sites().GuardedView(sp, who)
+			fs = rules.Sites.GuardedView(sp, who)
 		default:
-			cfg := p.fullAccessConfig(sp, who)
+			cfg := p.FullAccessConfig(sp, who)
 			cfg.ReadOnly = right < circlestate.PermissionManage
 			fs = space.New(cfg)
 		}
@@ -158,9 +137,9 @@ func (p Provider) openView(find spaceLookup, accessFor func(circlestate.Space) (
 	return fs, err
 }
 
-// fullAccessConfig returns the configuration of a view of everything in a space, with full rights.
+// FullAccessConfig returns the configuration of a view of everything in a space, with full rights.
 // The view of a folder share is confined to its folder.
-func (p Provider) fullAccessConfig(sp circlestate.Space, who ident.AccountID) space.Config {
+func (p Provider) FullAccessConfig(sp circlestate.Space, who ident.AccountID) space.Config {
 	if sp.FolderShare != nil {
 		return p.folderConfig(sp, who)
 	}
@@ -210,7 +189,7 @@ var _ space.LocalContentChecker = localContentStore{}
 // the file content c. On a box without a replica the chunks do not count, because garbage
 // collection may be about to delete them.
 func (s localContentStore) HasContentLocally(ctx context.Context, c manifest.Content) bool {
-	if !slices.Contains(spaceLocator{Node: s.provider.raftNode}.Holders(s.Shard()), s.provider.box) {
+	if !slices.Contains(s.provider.SpaceLocator().Holders(s.Shard()), s.provider.box) {
 		return false
 	}
 	getLocal := func(_ context.Context, h chunk.Hash) ([]byte, error) { return s.provider.chunkStore.Get(h) }

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"redhen/appliance/circle/sharedspace"
-	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
 	"redhen/provision/sleep"
@@ -147,7 +146,7 @@ func (w *shareWatcher) plan(ctx context.Context) (actions []shareAction, _ error
 	if err != nil {
 		return nil, err
 	}
-	locks = slices.DeleteFunc(locks, func(l catalog.Lock) bool { return l.OwnerID == owner || !album.IsShareablePath(l.Path) })
+	locks = slices.DeleteFunc(locks, func(l catalog.Lock) bool { return l.OwnerID == owner || !space.IsShareablePath(l.Path) })
 	for _, sp := range shares {
 		follow, err := w.planFollowSave(*sp.FolderShare)
 		if err != nil {

@@ -1,4 +1,4 @@
-// Package encryptionui serves the pages for disk encryption. Every user can see which boxes are
+// Package encryption serves the pages for disk encryption. Every user can see which boxes are
 // protected. Keepers turn encryption on and off, print the recovery code and approve locked boxes.
 package encryption
 
@@ -29,7 +29,7 @@ type Pages struct {
 
 // Routes returns the handlers and templates of the pages.
 func (p *Pages) Routes() page.Routes {
-	r := page.Routes{Templates: templates, Cards: page.Cards{page.CardsSecurity: p.actionCards}, BoxKeeper: map[string]page.Handler{}, Authenticated: map[string]page.Handler{
+	r := page.Routes{Templates: templates, Cards: page.Cards{page.CardsKeys: p.actionCards}, BoxKeeper: map[string]page.Handler{}, Authenticated: map[string]page.Handler{
 		"GET " + Path:          p.handleStatusPage,
 		"GET /live/encryption": p.handleLiveStatus,
 	}, Keeper: map[string]page.Handler{

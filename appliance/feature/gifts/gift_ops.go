@@ -7,10 +7,10 @@ import (
 	"log/slog"
 	"strconv"
 	"strings"
+	"time"
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
-	"redhen/appliance/feature/backups/partner"
 	"redhen/appliance/feature/gifts/giftcard"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/api/boxapi"
@@ -18,20 +18,29 @@ import (
 	"redhen/appliance/i18n"
 	"redhen/images/disk/flash"
 	"redhen/provision/bootconfig"
+	"redhen/provision/pair/ticket"
 )
 
 // Gifts prepares boxes for friends.
 type Gifts struct {
 	Circle       *circle.Circle
-	Partners     *partner.Service
-	SDCardWriter SDCardWriter // nil if the box does not run from an SD card
+	Partners     PartnerInviter // nil if the box has no backups
+	SDCardWriter SDCardWriter   // nil if the box does not run from an SD card
 	// RequiredVersionHint says which version of redhen a new box needs, or returns "" if any will do.
 	RequiredVersionHint func(*i18n.Translator) string
 	Logger              *slog.Logger
 }
 
+// PartnerInviter invites a gift to become this box's backup partner.
+type PartnerInviter interface {
+	// InviteGift returns the ticket with which the gift pairs, and when that ticket expires.
+	InviteGift(ctx context.Context, name string, quotaBytes int64) (_ ticket.Ticket, expires time.Time, _ error)
+	// Cancel withdraws an invitation.
+	Cancel(id string) error
+}
+
 // Operations returns the operations of this family.
-func (s Gifts) Operations() []ops.Operation {
+func (s *Gifts) Operations() []ops.Operation {
 	return []ops.Operation{
 		ops.Bind(CreateGift, s.create),
 		ops.Bind(CheckGift, s.check),
@@ -40,7 +49,7 @@ func (s Gifts) Operations() []ops.Operation {
 	}
 }
 
-func (s Gifts) create(ctx context.Context, by api.Caller, in GiftRequest) (GiftResponse, error) {
+func (s *Gifts) create(ctx context.Context, by api.Caller, in GiftRequest) (GiftResponse, error) {
 	if err := ops.CheckAutoApproval(by, in.AutoApprove || in.IsPartner); err != nil {
 		return GiftResponse{}, err
 	}
@@ -59,6 +68,9 @@ func (s Gifts) create(ctx context.Context, by api.Caller, in GiftRequest) (GiftR
 		return GiftResponse{}, err
 	}
 	prepare, revoke := s.Circle.PrepareGift, s.Circle.Inviter().RevokeTicket
+	if in.IsPartner && s.Partners == nil {
+		return GiftResponse{}, ops.ErrUnsupported
+	}
 	if in.IsPartner {
 		prepare = func(g circle.GiftOptions) (circle.PreparedGift, error) {
 			return s.preparePartner(ctx, by, g, in.PartnerQuotaBytes)
@@ -89,7 +101,7 @@ func (s Gifts) create(ctx context.Context, by api.Caller, in GiftRequest) (GiftR
 }
 
 // preparePartner prepares a gift that becomes this box's backup partner.
-func (s Gifts) preparePartner(ctx context.Context, by api.Caller, g circle.GiftOptions, quotaBytes int64) (none circle.PreparedGift, _ error) {
+func (s *Gifts) preparePartner(ctx context.Context, by api.Caller, g circle.GiftOptions, quotaBytes int64) (none circle.PreparedGift, _ error) {
 	if !by.IsBoxKeeper {
 		return none, ops.ErrNotBoxKeeper
 	}
@@ -98,16 +110,15 @@ func (s Gifts) preparePartner(ctx context.Context, by api.Caller, g circle.GiftO
 		return none, err
 	}
 	name := cmp.Or(settings.GiftHints.RecipientName, settings.KeeperLogin)
-	t, err := s.Partners.Offer(ctx, partner.Offer{IsGift: true, WantsRoom: true, QuotaBytes: quotaBytes, Name: name})
+	t, expires, err := s.Partners.InviteGift(ctx, name, quotaBytes)
 	if err != nil {
 		return none, err
 	}
-	pairing, _ := s.Partners.Pairing(t.ID())
 	settings.GiftHints.PartnerTicket = bootconfig.Secret(t.Text())
-	return circle.PreparedGift{FirstBootSettings: settings, TicketID: t.ID(), Expires: pairing.Expires}, nil
+	return circle.PreparedGift{FirstBootSettings: settings, TicketID: t.ID(), Expires: expires}, nil
 }
 
-func (s Gifts) check(ctx context.Context, by api.Caller, in CheckGiftRequest) (GiftCheck, error) {
+func (s *Gifts) check(ctx context.Context, by api.Caller, in CheckGiftRequest) (GiftCheck, error) {
 	share, err := circle.ParseKeeperShare(cmp.Or(in.KeeperShare, strconv.Itoa(circle.DefaultGiftShare)))
 	if err != nil {
 		return GiftCheck{}, err
@@ -115,7 +126,7 @@ func (s Gifts) check(ctx context.Context, by api.Caller, in CheckGiftRequest) (G
 	return GiftCheck{CanBeFound: s.Circle.CanGiftFindThisBox(ctx), Disk: ops.AdviseDisk(s.Circle, by, share)}, nil
 }
 
-func (s Gifts) extend(ctx context.Context, _ api.Caller, in boxapi.TicketRequest) error {
+func (s *Gifts) extend(ctx context.Context, _ api.Caller, in boxapi.TicketRequest) error {
 	return s.Circle.Inviter().ExtendGiftTicket(in.Ticket)
 }
 
@@ -130,7 +141,7 @@ var _ SDCardWriter = flash.CardWriter{}
 
 // checkTargetDevice checks that the device named in o may be overwritten with the SD card image for
 // a friend's box. It runs before anything is changed.
-func (s Gifts) checkTargetDevice(by api.Caller, o GiftRequest) (flash.Target, error) {
+func (s *Gifts) checkTargetDevice(by api.Caller, o GiftRequest) (flash.Target, error) {
 	if o.TargetDevice == "" {
 		return flash.Target{}, nil
 	}
@@ -152,7 +163,7 @@ func sdCardError(text string) error {
 	return i18n.Refusal(CodeSDCard, "bake.refused", "why", text)
 }
 
-func (s Gifts) listSDCards(context.Context, api.Caller, api.None) ([]SDCardTarget, error) {
+func (s *Gifts) listSDCards(context.Context, api.Caller, api.None) ([]SDCardTarget, error) {
 	list := []SDCardTarget{}
 	if s.SDCardWriter == nil {
 		return list, nil

@@ -1,4 +1,4 @@
-// Package maintenanceui serves the pages on which keepers maintain the circle and their box. The
+// Package maintenance serves the pages on which keepers maintain the circle and their box. The
 // pages cover drills (a house simulates an outage), scrubs (the box reads and verifies all its
 // data), updates, data disks, public DHT peers and relays, retiring (the box leaves the circle),
 // and factory reset.

@@ -1,4 +1,4 @@
-// Package mergeui serves the pages that merge two circles into one. The pages preview the effects,
+// Package merges serves the pages that merge two circles into one. The pages preview the effects,
 // collect the consent of all keepers, and show the progress.
 package merges
 
@@ -7,7 +7,6 @@ import (
 	"errors"
 	"net/http"
 
-	"redhen/appliance/feature/backups/backupui"
 	"redhen/appliance/feature/merges/circlemerge"
 	"redhen/appliance/frontend/page"
 	"redhen/provision/ident"
@@ -21,7 +20,11 @@ import (
 var Templates embed.FS
 
 // Pages serves the circle merge pages.
-type Pages struct{ Coordinator *circlemerge.Coordinator }
+type Pages struct {
+	Coordinator *circlemerge.Coordinator
+
+	backupTicketPath string // the form for the invitation of a backup partner; "" if there is none
+}
 
 // These are the URL paths of the pages for a circle that merges into another circle.
 const (
@@ -36,8 +39,8 @@ func (p *Pages) Routes() page.Routes {
 		"GET /live" + mergeProgressPath: p.handleLiveProgress,
 	}, Keeper: map[string]page.Handler{
 		"GET " + FormPath:                    p.handleMergeForm,
-		"POST " + FormPath:                   page.WithForm(renderPreview),
-		"POST " + FormPath + "/ask":          page.WithForm(handleProposeMerge),
+		"POST " + FormPath:                   page.WithForm(p.renderPreview),
+		"POST " + FormPath + "/ask":          page.WithForm(p.handleProposeMerge),
 		"POST " + mergeProgressPath + "/yes": page.WithForm(p.handleConsent),
 		"POST " + mergeProgressPath + "/no":  handleCancelMerge,
 		"POST /invite/circle/answer":         page.WithForm(handleDecideApplicant),
@@ -58,12 +61,12 @@ func renderMergeForm(q *page.Request, f *page.Form) error {
 
 // renderPreview shows what would change if this circle merged into the circle whose invitation
 // ticket the user entered.
-func renderPreview(q *page.Request, f *page.Form) error {
+func (p *Pages) renderPreview(q *page.Request, f *page.Form) error {
 	if !f.Require("ticket") {
 		return renderMergeForm(q, f)
 	}
-	if _, err := ticket.Parse(f.Get("ticket")); errors.Is(err, ticket.ErrBackupTicket) {
-		http.Redirect(q.W, q.R, backupui.AcceptPath, http.StatusTemporaryRedirect) // repeats the POST
+	if _, err := ticket.Parse(f.Get("ticket")); errors.Is(err, ticket.ErrBackupTicket) && p.backupTicketPath != "" {
+		http.Redirect(q.W, q.R, p.backupTicketPath, http.StatusTemporaryRedirect) // repeats the POST
 		return nil
 	}
 	preview, err := page.Do(q, PreviewMerge, MergeRequest{TicketText: f.Get("ticket")})
@@ -74,16 +77,16 @@ func renderPreview(q *page.Request, f *page.Form) error {
 	return q.Render("marry-brief", page.Page{Title: q.Translate("marry.title"), ActiveTab: "more", Form: f, Body: mergeProgressBody{Preview: &preview, TargetCircleName: preview.TargetCircleName}})
 }
 
-func handleProposeMerge(q *page.Request, f *page.Form) error {
+func (p *Pages) handleProposeMerge(q *page.Request, f *page.Form) error {
 	if !f.Require("ticket", "password") {
-		return renderPreview(q, f)
+		return p.renderPreview(q, f)
 	}
 	err := page.Run(q, SignMerge, MergeRequest{TicketText: f.Get("ticket"), Password: f.Get("password")})
 	if h, ok := errors.AsType[*circlemerge.RefusedError](err); err == nil || ok && h.ReasonCode == circlemerge.ReasonAlreadyPending { // the form was submitted twice
 		q.Redirect(mergeProgressPath)
 		return nil
 	}
-	return q.RenderFormError(f, err, func(f *page.Form) error { return renderPreview(q, f) }, "password")
+	return q.RenderFormError(f, err, func(f *page.Form) error { return p.renderPreview(q, f) }, "password")
 }
 
 // Applicant is a circle that asks to join this one. It is the data of the template "suitor".

@@ -1,4 +1,4 @@
-// Package quotaui serves the pages on which a keeper sets the storage quota of each user on their
+// Package quotas serves the pages on which a keeper sets the storage quota of each user on their
 // box, and the box's monthly traffic cap.
 package quotas
 

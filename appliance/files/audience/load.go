@@ -37,6 +37,16 @@ type Service struct {
 	Now func() time.Time
 }
 
+// NewService returns a Service that reads each space through a read-only copy of its full view.
+func NewService(circle CircleState, fullView func(circlestate.Space, ident.AccountID) space.Config) Service {
+	open := func(sp circlestate.Space) (*space.FS, error) {
+		cfg := fullView(sp, "")
+		cfg.ReadOnly = true
+		return space.New(cfg), nil
+	}
+	return Service{CircleState: circle, OpenSpace: open, Now: time.Now}
+}
+
 // Load returns the grants that apply in a user's view, which may be confined to a folder share. It
 // costs one lookup for each shared or linked entry of the space.
 func (s Service) Load(ctx context.Context, view *space.FS) (*Grants, error) {

@@ -46,6 +46,7 @@ type Purger struct {
 	CircleState CircleState
 	OpenStore   func(circlestate.Space) Store
 	// OpenAlbum returns a user's view of an album. The user can purge only what its trash lists.
+	// The view is nil if the box has no albums.
 	OpenAlbum func(circlestate.Space, ident.AccountID) *space.FS
 	Now       func() time.Time
 }
@@ -134,6 +135,9 @@ func (p Purger) keepVisibleItems(ctx context.Context, q *PurgePreview) ([]catalo
 		return q.Items, nil
 	}
 	fs, isVisible := p.OpenAlbum(q.space, q.user), map[catalog.NodeID]bool{}
+	if fs == nil {
+		return nil, space.ErrNotFound
+	}
 	for cursor := ""; ; {
 		page, next, err := fs.ListTrash(ctx, cursor, listPageSize)
 		for _, item := range page {

@@ -35,7 +35,7 @@ func (g *Gateway) domainConfig() domain.Config {
 		LANAddr:                g.lanAddr,
 		HasCertificate:         g.CertManager.HasValidCert,
 		SitesEnabled:           g.supportsSites,
-		IsSiteName:             func(name string) bool { return g.SiteHosts.WasSiteNameUsed(name) },
+		IsSiteName:             func(name string) bool { return g.Sites().WasSiteNameUsed(name) },
 		IsVisitorTrafficUsedUp: g.isTrafficAllowanceUsedUp,
 		PendingSignupPath:      filepath.Join(g.cfg.Dir, statedir.RequestedDomainFile),
 		Logger:                 g.cfg.Logger,

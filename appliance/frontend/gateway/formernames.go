@@ -66,13 +66,17 @@ func (g *Gateway) redirectOrigin(host string, former, current domain.Settings, h
 	return current.URLForHost(target)
 }
 
-// siteDomains tells the manager of the sites' host names about former names as well.
-type siteDomains struct {
+// SiteDomains tells the manager of the sites' host names about former names as well.
+type SiteDomains struct {
 	*domain.Manager
 	gateway *Gateway
 }
 
-func (d siteDomains) SiteLabel(host string) (string, bool) { return d.gateway.siteLabel(host) }
+// SiteDomains returns the public names under which sites have their subdomains.
+func (g *Gateway) SiteDomains() SiteDomains { return SiteDomains{g.DomainManager, g} }
+
+// SiteLabel is like [domain.Manager.SiteLabel], but also accepts a subdomain of a former name.
+func (d SiteDomains) SiteLabel(host string) (string, bool) { return d.gateway.siteLabel(host) }
 
 // siteLabel is like [domain.Manager.SiteLabel], but also accepts a subdomain of a former name.
 func (g *Gateway) siteLabel(host string) (label string, ok bool) {
@@ -93,9 +97,9 @@ func (g *Gateway) formerSiteHosts() (hosts []string) {
 		if i == 0 || names.indexForHost(name.Domain) != i || name.DNSProvider == domain.ProviderManual {
 			continue
 		}
-		sites, _ := g.cfg.Sites.List() // on error, no site is known
+		sites, _ := g.Sites().List() // on error, no site is known
 		for _, s := range sites {
-			if !s.IsDisabledOnThisBox && s.DeletedAt.IsZero() {
+			if !s.IsDisabledOnThisBox && !s.IsDeleted {
 				hosts = append(hosts, s.Name+"."+name.Domain)
 			}
 		}

@@ -12,14 +12,13 @@ import (
 	"net"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"redhen/appliance/account/vault"
 	"redhen/appliance/circle"
-	"redhen/appliance/feature/sitehost/hostnames"
-	"redhen/appliance/feature/sitehost/site"
 	"redhen/appliance/public/certs"
 	"redhen/appliance/public/certwatch"
 	"redhen/appliance/public/domain"
@@ -50,7 +49,7 @@ type Config struct {
 	Node   *raftnode.Node
 	Host   *p2p.Host
 	Circle *circle.Circle
-	Sites  site.Sites
+	Vault  *vault.Vault // the circle's shared secrets, such as certificates and the DNS token
 
 	UploadBytesPerSecond func() int64     // returns the upload rate limit that the box's keeper has set; 0 means unlimited
 	TrafficCappedUntil   func() time.Time // see [shaper.Config]
@@ -64,10 +63,10 @@ type Gateway struct {
 	DomainManager          *domain.Manager
 	CertManager            *certs.Manager
 	WebPorts               *webports.Manager // nil unless the box asks its router to forward the web ports
-	SiteHosts              *hostnames.Manager
-	VisitorBandwidthShaper *shaper.Shaper // limits the bandwidth for visitors of share links and sites
+	VisitorBandwidthShaper *shaper.Shaper    // limits the bandwidth for visitors of share links and sites
 
 	cfg                Config
+	sites              atomic.Pointer[HostedSites]
 	certWatcher        *certwatch.Watcher
 	localListener      *ingress.Listener // accepts the visitor connections that this box serves
 	proxy              *ingress.Proxy    // routes visitors to a box; nil if this box has no public listener
@@ -81,7 +80,7 @@ var ErrListen = errors.New("open public listener")
 
 // Open opens the public HTTPS listener and the components behind it.
 func Open(cfg Config) (*Gateway, error) {
-	g := &Gateway{cfg: cfg}
+	g := &Gateway{cfg: cfg, Vault: cfg.Vault}
 	if cfg.MapsPorts && cfg.HTTPSAddr != "" {
 		g.WebPorts = webports.New(cfg.Key, g.wantedWebPorts, cfg.Logger)
 	}
@@ -93,9 +92,6 @@ func Open(cfg Config) (*Gateway, error) {
 }
 
 func (g *Gateway) open() (err error) {
-	if g.Vault, err = vault.New(vault.Config{BoxKey: g.cfg.Key, RaftNode: g.cfg.Node, Logger: g.cfg.Logger}); err != nil {
-		return err
-	}
 	if g.CertManager, err = certs.New(g.certsConfig()); err != nil {
 		return err
 	}
@@ -104,7 +100,6 @@ func (g *Gateway) open() (err error) {
 	}
 	g.appNames = newAppNameLog(g.Vault, g.accounts, g.cfg.Logger)
 	g.certWatcher = g.newCertWatcher()
-	g.SiteHosts = g.newSiteHostnames()
 	g.VisitorBandwidthShaper = shaper.New(shaper.Config{
 		TrafficCappedUntil:   g.cfg.TrafficCappedUntil,
 		UploadBytesPerSecond: g.cfg.UploadBytesPerSecond, RoundTripTimes: g.remoteHouseRTTs, RequestFreshRoundTripTimes: g.cfg.Host.ForceHeartbeats, UsageFile: filepath.Join(g.cfg.Dir, statedir.VisitorTrafficFile), Logger: g.cfg.Logger,
@@ -147,7 +142,7 @@ func (g *Gateway) relayedHostNames() []string {
 	if !isServingVisitors(g.cfg.Dir) {
 		return nil
 	}
-	names := slices.Concat(g.DomainManager.HostNames(), g.SiteHosts.ServedHosts(), g.formerSiteHosts())
+	names := slices.Concat(g.DomainManager.HostNames(), g.Sites().ServedHosts(), g.formerSiteHosts())
 	return names[:min(len(names), relayauth.MaxHostnamesPerBox)]
 }
 
@@ -186,11 +181,10 @@ func (g *Gateway) Run(ctx context.Context) error {
 	if g.WebPorts != nil {
 		group.Go(func() error { return g.WebPorts.Run(ctx) })
 	}
-	group.Go(func() error { return g.Vault.Run(ctx) })
 	group.Go(func() error { return g.DomainManager.Run(ctx) })
 	group.Go(func() error { return g.CertManager.Run(ctx) })
 	group.Go(func() error { return g.certWatcher.Run(ctx) })
-	group.Go(func() error { return g.SiteHosts.Run(ctx) })
+	group.Go(func() error { return g.Sites().Run(ctx) })
 	group.Go(func() error { return g.VisitorBandwidthShaper.Run(ctx) })
 	group.Go(func() error { return g.maintainPublicName(ctx) })
 	group.Go(func() error { return g.appNames.run(ctx) })

@@ -44,7 +44,7 @@ func (g *Gateway) RouteByHost(next, notReady http.Handler, isAppRequest func(*ht
 }
 
 func (g *Gateway) classifySiteHost(host string) siteHostStatus {
-	h := g.SiteHosts
+	h := g.Sites()
 	if _, ok := h.SiteClaimingHost(host); !ok {
 		if _, below := g.siteLabel(host); below {
 			return hostUnassignedSubdomain

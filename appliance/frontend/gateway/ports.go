@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"redhen/appliance/feature/sitehost/site"
 	"redhen/appliance/public/domain"
 )
 
@@ -51,8 +50,8 @@ func (g *Gateway) wantedWebPorts() []uint16 {
 	if len(names) == 0 {
 		return nil
 	}
-	sites, _ := g.cfg.Sites.List() // on error, no site is known to have a custom domain
-	hasCustomDomains := slices.ContainsFunc(sites, func(s site.Site) bool { return len(s.CustomDomains) > 0 })
+	sites, _ := g.Sites().List() // on error, no site is known to have a custom domain
+	hasCustomDomains := slices.ContainsFunc(sites, func(s Site) bool { return s.HasCustomDomains })
 	ports := slices.DeleteFunc(g.listeningPorts(), func(port uint16) bool { return !names.needsPort(port, hasCustomDomains) })
 	hasCert := slices.ContainsFunc(names, func(s domain.Settings) bool { return g.CertManager.HasValidCert(s.Domain) })
 	if hasCert && strings.HasSuffix(g.cfg.HTTPAddr, ":80") {

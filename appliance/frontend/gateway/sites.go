@@ -8,9 +8,6 @@ import (
 	"time"
 
 	"redhen/appliance/circle/sharedspace"
-	"redhen/appliance/feature/services/lease"
-	"redhen/appliance/feature/sitehost/hostnames"
-	"redhen/appliance/feature/sitehost/site"
 	"redhen/appliance/public/certs"
 	"redhen/appliance/public/ingress"
 	"redhen/appliance/public/shaper"
@@ -20,13 +17,6 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-func (g *Gateway) newSiteHostnames() *hostnames.Manager {
-	return hostnames.New(hostnames.Config{
-		PublicDomain: siteDomains{g.DomainManager, g}, Sites: g.cfg.Sites, Certs: g.CertManager.CustomDomains(), Vault: g.Vault, HasSubdomainCert: g.CertManager.HasValidCert, CertOrderTemplate: g.customDomainCertOrder,
-		DNSPollInterval: g.cfg.CertCheckInterval, Logger: g.cfg.Logger,
-	})
-}
-
 // supportsSites reports whether the circle's format level (the data format version of all its
 // boxes) is high enough to host websites. Hosting requires that level because only from then on
 // does every box reject a session cookie that a hosted website could have set.
@@ -34,11 +24,11 @@ func (g *Gateway) supportsSites() bool {
 	return g.cfg.Node.CircleFormatLevel() >= sharedspace.MinFormatLevel
 }
 
-// customDomainCertOrder returns the settings with which to order TLS certificates for the custom
+// CustomDomainCertOrder returns the settings with which to order TLS certificates for the custom
 // domains of hosted websites. The second result says whether this box should order them, and is
 // true only on the Raft leader of the circle state. After a box was stolen, the order asks for new
 // certificate keys as soon as rotateSecretsAfterTheft has finished.
-func (g *Gateway) customDomainCertOrder(ctx context.Context) (certs.Order, bool) {
+func (g *Gateway) CustomDomainCertOrder(ctx context.Context) (certs.Order, bool) {
 	s, ok, err := g.DomainManager.Settings()
 	if err != nil || !ok || !g.supportsSites() {
 		return certs.Order{}, false
@@ -52,12 +42,12 @@ func (g *Gateway) customDomainCertOrder(ctx context.Context) (certs.Order, bool)
 // servesSiteName is the part of servesPublicName that handles the host name of a site, or an
 // unassigned subdomain of the circle's public name.
 func (g *Gateway) servesSiteName(name string, acme bool) bool {
-	_, claimed := g.SiteHosts.SiteClaimingHost(name)
+	_, claimed := g.Sites().SiteClaimingHost(name)
 	if acme {
 		return claimed && g.CertManager.CustomDomains().HasChallengeResponse(name)
 	}
 	_, below := g.siteLabel(name)
-	return (claimed || below) && isServingVisitors(g.cfg.Dir) && g.SiteHosts.HasCertificate(name)
+	return (claimed || below) && isServingVisitors(g.cfg.Dir) && g.Sites().HasCertificate(name)
 }
 
 // declinesSite reports whether visitors of the hosted website with the given host name should be
@@ -65,7 +55,7 @@ func (g *Gateway) servesSiteName(name string, acme bool) bool {
 // up its monthly traffic allowance, because this box would then show only an explanation instead of
 // the website.
 func (g *Gateway) declinesSite(name string) bool {
-	s, ok := g.SiteHosts.SiteClaimingHost(name)
+	s, ok := g.Sites().SiteClaimingHost(name)
 	return ok && (s.IsDisabledOnThisBox || g.VisitorBandwidthShaper.MonthlyUsage().IsExhausted())
 }
 
@@ -73,23 +63,21 @@ func (g *Gateway) declinesSite(name string) bool {
 // belong to the web UI, such as that of a hosted website. The argument reachable lists the
 // candidates, starting with this box.
 func (g *Gateway) routeSiteName(name string, reachable []ident.BoxID) ingress.Route {
-	s, ok := g.SiteHosts.SiteClaimingHost(name)
+	s, ok := g.Sites().SiteClaimingHost(name)
 	if !ok {
 		_, below := g.siteLabel(name)
 		return ingress.Route{IsKnownHost: below, Boxes: reachable, IsSite: true}
 	}
 	holders, hiders := g.siteHoldersAndHiders(s, reachable)
-	if s.IsService { // every other box would have to proxy each request to the runner's box
-		if box, _ := lease.Holder(context.Background(), g.cfg.Node.Space(s.ID)); slices.Contains(reachable, box) {
-			holders = []ident.BoxID{box}
-		}
+	if box := g.Sites().RunnerBox(name); slices.Contains(reachable, box) {
+		holders = []ident.BoxID{box} // every other box would have to proxy each request to that one
 	}
 	return buildSiteRoute(reachable, holders, hiders, g.declinesSite(name))
 }
 
 // siteHoldersAndHiders returns those of the given boxes that hold a replica of the site, and those
 // whose keepers have hidden the site.
-func (g *Gateway) siteHoldersAndHiders(s site.Site, boxes []ident.BoxID) (holders, hiders []ident.BoxID) {
+func (g *Gateway) siteHoldersAndHiders(s Site, boxes []ident.BoxID) (holders, hiders []ident.BoxID) {
 	_ = g.cfg.Node.ViewCircleState(func(v circlestate.View) error { // on error, all boxes rank equally
 		p, _ := v.Placement(s.ID)
 		for _, b := range boxes {

@@ -72,7 +72,9 @@ type CardGroup int
 
 const (
 	CardsSplit    CardGroup = iota // the only group on a box that is out of its circle
-	CardsSecurity                  // credentials and keys at risk
+	CardsSecurity                  // credentials at risk
+	CardsRestore                   // what a restore from a backup has lost or left to do
+	CardsKeys                      // access keys and disk keys at risk
 	CardsFiles                     // changes to the user's files
 	CardsKeeper                    // decisions that only keepers are shown
 	CardsCircle                    // changes to the circle and its copies

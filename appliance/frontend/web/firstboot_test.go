@@ -39,7 +39,7 @@ func newEnvWithSDCard(t *testing.T, state firstboot.State) (*testEnv, *fakeFirst
 	t.Helper()
 	w, c := newTestEnv(t), &fakeFirstBoot{state: state}
 	w.server.cfg.FirstBoot = c
-	w.server.cfg.SetupCodeGuard = NewClaimPolicy("", 0, nil).WithAltCode(func(code string) bool { return code == "ABCD-2345" })
+	w.server.cfg.SetupCodeGuard = page.NewClaimPolicy("", 0, nil).WithAltCode(func(code string) bool { return code == "ABCD-2345" })
 	return w, c
 }
 
@@ -177,14 +177,14 @@ func TestKeeperReset_RequiresBoxCode(t *testing.T) {
 
 func TestClaimPolicy_AcceptsAltCode(t *testing.T) {
 	now := time.Now()
-	r := NewClaimPolicy("12345678", 0, func() time.Time { return now }).WithAltCode(func(code string) bool { return code == "card" })
+	r := page.NewClaimPolicy("12345678", 0, func() time.Time { return now }).WithAltCode(func(code string) bool { return code == "card" })
 	near := account.WithSourceAddr(t.Context(), netip.MustParseAddr("192.168.1.5"))
 	for code, want := range map[string]error{"12345678": nil, "card": nil, "": page.ErrWrongClaimCode, "other": page.ErrWrongClaimCode} {
 		if err := r.Check(near, code); err != want {
 			t.Errorf("%q: %v, want %v", code, err, want)
 		}
 	}
-	if err := NewClaimPolicy("", 0, nil).Check(near, ""); err != page.ErrClaimWindowClosed {
+	if err := page.NewClaimPolicy("", 0, nil).Check(near, ""); err != page.ErrClaimWindowClosed {
 		t.Errorf("without any code: %v", err)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"redhen/appliance/feature/maintenance"
 	"redhen/appliance/feature/maintenance/drill"
 	"redhen/appliance/frontend/api/ops"
+	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/system/update"
 	"redhen/images/layout"
@@ -471,7 +472,7 @@ func TestFactoryReset_RetiredBoxFollowsClaimPolicy(t *testing.T) {
 		{0, "", "Wrong setup code.", 0},
 		{0, "hen-and-egg", "The box is being reset.", 1},
 	} {
-		w := newTestEnvWith(t, func(cfg *testConfig) { cfg.ClaimGuard = NewClaimPolicy("hen-and-egg", c.gracePeriod, nil) })
+		w := newTestEnvWith(t, func(cfg *testConfig) { cfg.ClaimGuard = page.NewClaimPolicy("hen-and-egg", c.gracePeriod, nil) })
 		w.createCircle()
 		w.hasLeft.Store(true)
 		if res := w.newBrowser().PostForm("/box/anew", "code", c.code); !strings.Contains(res.Body, c.want) || w.maintenance.resetCount != c.resetCount {

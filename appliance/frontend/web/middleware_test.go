@@ -113,7 +113,7 @@ func TestLocalPath_RejectsExternalTargets(t *testing.T) {
 
 func TestClaimPolicy_GracePeriodAndThrottling(t *testing.T) {
 	now := time.UnixMilli(1_790_000_000_000)
-	rule := NewClaimPolicy("hen-and-egg", 15*time.Minute, func() time.Time { return now })
+	rule := page.NewClaimPolicy("hen-and-egg", 15*time.Minute, func() time.Time { return now })
 	near := account.WithSourceAddr(t.Context(), netip.MustParseAddr("192.168.1.5"))
 	far := account.WithSourceAddr(t.Context(), netip.MustParseAddr("203.0.113.7"))
 	unknown := account.WithSourceAddr(t.Context(), netip.Addr{})
@@ -148,7 +148,7 @@ func TestClaimPolicy_GracePeriodAndThrottling(t *testing.T) {
 	if err := rule.Check(near, "hen-and-egg"); err != nil {
 		t.Errorf("after the wait: %v", err)
 	}
-	if err := NewClaimPolicy("", 0, nil).Check(near, ""); err != page.ErrClaimWindowClosed {
+	if err := page.NewClaimPolicy("", 0, nil).Check(near, ""); err != page.ErrClaimWindowClosed {
 		t.Errorf("a box without a code is claimed for ever: %v", err)
 	}
 }

@@ -30,7 +30,7 @@ func (te *testEnv) newOperations(c testConfig) *ops.Registry {
 
 	anyVersion := func(*i18n.Translator) string { return "" }
 	r.Add(ops.Pairing{Circle: te.Circle, Inviter: te.inviter, RejoinManager: te.maintenance, Diagnoser: silentDiagnoser{}, RequiredVersionHint: anyVersion}.Operations()...)
-	r.Add(gifts.Gifts{Circle: te.Circle, RequiredVersionHint: anyVersion}.Operations()...)
+	r.Add((&gifts.Gifts{Circle: te.Circle, RequiredVersionHint: anyVersion}).Operations()...)
 	r.Add(losthouse.Takeovers{Circle: te.Circle, Status: te.monitor, RejoinManager: te.maintenance}.Operations()...)
 
 	r.Add(ops.System{Power: c.Power}.Operations()...)

@@ -194,7 +194,7 @@ func newTestEnvForKey(t testing.TB, key ident.Key, change func(*testConfig)) *te
 	w.cfg.Config = Config{
 		BoxID: w.key.BoxID(), Circle: w, CircleRecords: w.Circle, BoxInviter: w.inviter, SessionService: accounts, StatusReporter: w.monitor, SpaceOpener: w,
 		BootsFromSDCard: true, DomainManager: w.publicDomain, FindUnclaimedBoxAddrs: func(context.Context) []netip.Addr { return w.unclaimedBoxes },
-		ClaimGuard: NewClaimPolicy("hen-and-egg", 15*time.Minute, nil), HostNames: func() []string { return []string{"mill-lane.local"} }, Now: clock, Logger: log,
+		ClaimGuard: page.NewClaimPolicy("hen-and-egg", 15*time.Minute, nil), HostNames: func() []string { return []string{"mill-lane.local"} }, Now: clock, Logger: log,
 	}
 	change(&w.cfg)
 	w.server = w.newServer(w.cfg)
@@ -248,7 +248,7 @@ func (te *testEnv) newServer(c testConfig) *Server {
 	}
 	if c.Handover != nil {
 		c.Config.Handover = c.Handover
-		f.Routes = append(f.Routes, (&handovers.Pages{HandoverManager: c.Handover, CodeChecker: NewClaimPolicy("", 0, nil).WithAltCode(c.Handover.CheckPresenceCode)}).Routes())
+		f.Routes = append(f.Routes, (&handovers.Pages{HandoverManager: c.Handover, CodeChecker: page.NewClaimPolicy("", 0, nil).WithAltCode(c.Handover.CheckPresenceCode)}).Routes())
 	}
 	if c.PhotoImport.Jobs != nil {
 		f.Routes = append(f.Routes, (&importui.Pages{Config: c.PhotoImport, Spaces: c.SpaceOpener, Users: te, Status: te.monitor}).Routes())

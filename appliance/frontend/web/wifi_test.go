@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"redhen/appliance/frontend/page"
 	"redhen/board/wifi"
 	"redhen/provision/bootconfig"
 )
@@ -96,7 +97,7 @@ func TestWifi_ValidatesCountry(t *testing.T) {
 			t.Errorf("%q: %d, then it is in %q", typed, res.StatusCode, a.countryCode)
 		}
 	}
-	w.server.cfg.ClaimGuard = NewClaimPolicy("hen-and-egg", 0, nil)
+	w.server.cfg.ClaimGuard = page.NewClaimPolicy("hen-and-egg", 0, nil)
 	if b.PostForm("/wifi", "country", "DE"); a.countryCode != "GB" {
 		t.Error("changed without the code")
 	}
@@ -106,7 +107,7 @@ func TestWifi_ValidatesCountry(t *testing.T) {
 // it also requires the code for Wi-Fi changes, except on its own setup hotspot.
 func TestWifi_RequiresSetupCode(t *testing.T) {
 	w, a := newEnvWithWifi(t)
-	w.server.cfg.ClaimGuard = NewClaimPolicy("hen-and-egg", 0, nil)
+	w.server.cfg.ClaimGuard = page.NewClaimPolicy("hen-and-egg", 0, nil)
 	b := w.newBrowser()
 	b.Get("/wifi").WantHTML(`name="code"`)
 	b.PostForm("/wifi", "ssid", "Home", "wifi-password", "correct horse")

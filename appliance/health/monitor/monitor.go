@@ -131,12 +131,11 @@ type Config struct {
 	WasLocked      func(ident.BoxID) bool
 	// UnprotectedBoxes provides [rules.Facts.UnprotectedBoxes]. It may be nil.
 	UnprotectedBoxes func() []string
-	// PartnerFaults provides [rules.Facts.OverduePartners] and HeldPartners. It may be nil.
-	PartnerFaults func() (overdue, held []string)
-	// Backups provides [rules.Facts.Backups] and BackupCode. It may be nil.
-	Backups func() ([]status.Backup, status.BackupCodeState)
-	// ServiceFaults provides [rules.Facts.DownServices] and UnsavedServices. It may be nil.
-	ServiceFaults func(context.Context) (down, unsaved []string)
+	// AddFacts adds what the features of the box know without asking other boxes. It may be nil.
+	AddFacts func(*rules.Facts)
+	// AddServiceFacts sets [rules.Facts.DownServices] and UnsavedServices. It may wait for other
+	// boxes, and may be nil.
+	AddServiceFacts func(context.Context, *rules.Facts)
 
 	Now    func() time.Time // defaults to time.Now; its location is the time zone of reports
 	Logger *slog.Logger     // nil disables logging
@@ -267,11 +266,8 @@ func (m *Monitor) collectFacts(ctx context.Context, maxAge time.Duration) (f rul
 	if m.cfg.RemovalAndRejoinState != nil {
 		f.Expulsion, f.RejoinRequests, f.SplitBrain = m.cfg.RemovalAndRejoinState()
 	}
-	if m.cfg.PartnerFaults != nil {
-		f.OverduePartners, f.HeldPartners = m.cfg.PartnerFaults()
-	}
-	if m.cfg.Backups != nil {
-		f.Backups, f.BackupCode = m.cfg.Backups()
+	if m.cfg.AddFacts != nil {
+		m.cfg.AddFacts(&f)
 	}
 	f.SecretsExposed = callIfSet(m.cfg.SecretsExposed)
 	f.Departure = callIfSet(m.cfg.Departure)

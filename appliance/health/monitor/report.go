@@ -83,8 +83,8 @@ func (m *Monitor) withCurrentFacts(ctx context.Context, maxAge time.Duration, us
 }
 
 func (m *Monitor) serviceFacts(ctx context.Context) (f rules.Facts) {
-	if m.cfg.ServiceFaults != nil {
-		f.DownServices, f.UnsavedServices = m.cfg.ServiceFaults(ctx)
+	if m.cfg.AddServiceFacts != nil {
+		m.cfg.AddServiceFacts(ctx, &f)
 	}
 	return f
 }
@@ -108,11 +108,10 @@ func (m *Monitor) circleFingerprint() (sum string) {
 		sum = fmt.Sprint(v.Roster().ChangeCount(), v.BoxSettings(m.cfg.Box), storageRefusalsFingerprint(v))
 		return nil
 	})
-	if m.cfg.PartnerFaults != nil {
-		sum += fmt.Sprint(m.cfg.PartnerFaults())
-	}
-	if m.cfg.Backups != nil {
-		sum += fmt.Sprint(m.cfg.Backups())
+	if m.cfg.AddFacts != nil {
+		var f rules.Facts
+		m.cfg.AddFacts(&f)
+		sum += fmt.Sprint(f.OverduePartners, f.HeldPartners, f.Backups, f.BackupCode)
 	}
 	return sum
 }

@@ -14,7 +14,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redhen/appliance/feature/sitehost/site"
 	"redhen/provision/ident"
 	"redhen/provision/slots"
 )
@@ -30,7 +29,7 @@ func externalAddr(n int) string { return fmt.Sprintf("198.51.%d.%d:1", 100+n/250
 // after 25 seconds, like a long poll.
 type fakeSiteServer struct{}
 
-func (fakeSiteServer) ServeSite(w http.ResponseWriter, r *http.Request, _ site.Visit) {
+func (fakeSiteServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	size, _ := strconv.Atoi(r.URL.Path[1:])
 	if size == 0 {
 		<-time.After(25 * time.Second)
@@ -57,7 +56,7 @@ func timedGet(l *Shaper, from, target string, who ident.AccountID) timedResponse
 	start := time.Now()
 	r = r.WithContext(slots.NewContext(r.Context(), slots.Anonymous(clientAddr(r))))
 	slots.SetTarget(r.Context(), "", "site")
-	l.WrapSiteServer(fakeSiteServer{}).ServeSite(w, r, site.Visit{UserID: who})
+	l.ServeVisitor(w, r, Visitor{IsUser: who != ""}, fakeSiteServer{}.ServeHTTP)
 	return timedResponse{w, time.Since(start)}
 }
 

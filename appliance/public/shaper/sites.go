@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/feature/sitehost/site"
+	"redhen/appliance/i18n"
 	"redhen/provision/sleep"
 	"redhen/provision/slots"
 )
@@ -26,37 +26,34 @@ const (
 	longPollThreshold   = 2 * time.Second        // a handler that writes nothing for this long counts as a long poll, and frees its concurrency slots
 )
 
-// WrapSiteServer returns a server that applies the bandwidth and concurrency limits for visitors
-// from the internet to next. When the monthly traffic quota is exhausted, only those visitors who
-// are logged in as users of the circle are served.
-func (s *Shaper) WrapSiteServer(next site.Server) site.Server { return shapedServer{s, next} }
-
-type shapedServer struct {
-	shaper *Shaper
-	next   site.Server
+// Visitor is the client of a site.
+type Visitor struct {
+	IsUser     bool // logged in as a user of the circle
+	Translator *i18n.Translator
 }
 
-// ServeSite implements [site.Server].
-func (s shapedServer) ServeSite(w http.ResponseWriter, r *http.Request, v site.Visit) {
+// ServeVisitor applies the bandwidth and concurrency limits for visitors from the internet to next.
+// When the monthly traffic quota is exhausted, only users of the circle are served.
+func (s *Shaper) ServeVisitor(w http.ResponseWriter, r *http.Request, v Visitor, next http.HandlerFunc) {
 	if !IsInternetAddr(clientAddr(r)) {
-		s.next.ServeSite(w, r, v)
+		next(w, r)
 		return
 	}
-	a := &shapedResponse{shaper: s.shaper, visit: v}
+	a := &shapedResponse{shaper: s, visitor: v}
 	a.throttledWriter = throttledWriter{w, r.Context(), bytesPerVisitorTurn, a.waitForBandwidth}
 	defer a.releaseAll()
 	if err := a.acquireSlots(); err != nil {
 		a.refuse(err)
 		return
 	}
-	s.next.ServeSite(a, r, v)
+	next(a, r)
 }
 
 // shapedResponse is the response writer of a site for an external visitor.
 type shapedResponse struct {
 	throttledWriter
-	shaper *Shaper
-	visit  site.Visit
+	shaper  *Shaper
+	visitor Visitor
 
 	slotReleaseFuncs   []func() // functions that release the held slots
 	releaseComputeSlot func()
@@ -69,7 +66,7 @@ type shapedResponse struct {
 // acquireSlots waits for a slot in each of three semaphores, which limit the concurrent responses
 // per source address, the concurrent responses in total, and the responses that are being computed.
 func (s *shapedResponse) acquireSlots() error {
-	if s.visit.UserID == "" && s.shaper.MonthlyUsage().IsExhausted() {
+	if !s.visitor.IsUser && s.shaper.MonthlyUsage().IsExhausted() {
 		return ErrMonthlyQuotaExceeded
 	}
 	sourceSlots, release, err := s.shaper.requestCounter.admit(slots.FromContext(s.ctx))
@@ -167,5 +164,5 @@ func (s *shapedResponse) refuse(reason error) {
 	}
 	h.Set("Cache-Control", "no-store")
 	h.Set("Retry-After", "60")
-	http.Error(s.ResponseWriter, s.visit.Translator.Translate(key), http.StatusServiceUnavailable)
+	http.Error(s.ResponseWriter, s.visitor.Translator.Translate(key), http.StatusServiceUnavailable)
 }

@@ -125,10 +125,10 @@ func TestAccess_OpenViewLosesRevokedRight(t *testing.T) {
 	withTestEnv(t, func(f testEnv) {
 		ctx, a := f.t.Context(), f.createAlbum("Wedding")
 		adder, manager := f.userFS("adder", a.SpaceName), f.userFS("carer", a.SpaceName)
-		if err := f.Albums().SoftDelete(ctx, f.accountIDs["adder"], a.SpaceName); !errors.Is(err, space.ErrReadOnly) {
+		if err := albumsOf(f).SoftDelete(ctx, f.accountIDs["adder"], a.SpaceName); !errors.Is(err, space.ErrReadOnly) {
 			f.t.Errorf("the adder ends it: %v", err)
 		}
-		f.must(f.Albums().SetMemberPermission(ctx, f.accountIDs["carer"], a.SpaceName, circlestate.SpaceMember{Account: f.accountIDs["adder"]}))
+		f.must(albumsOf(f).SetMemberPermission(ctx, f.accountIDs["carer"], a.SpaceName, circlestate.SpaceMember{Account: f.accountIDs["adder"]}))
 		if _, err := adder.Mkdir(ctx, "/x", space.WriteOptions{}); !errors.Is(err, space.ErrNotFound) {
 			f.t.Errorf("who was taken out writes: %v", err)
 		}
@@ -139,13 +139,13 @@ func TestAccess_OpenViewLosesRevokedRight(t *testing.T) {
 			f.t.Errorf("the owner's own files: %v", err)
 		}
 		f.writeFile(manager, "/stays", "x")
-		f.must(f.Albums().SoftDelete(ctx, f.accountIDs["carer"], a.SpaceName))
+		f.must(albumsOf(f).SoftDelete(ctx, f.accountIDs["carer"], a.SpaceName))
 		_, errView := f.Space(ctx, f.accountIDs["owner"], a.SpaceName)
 		_, errWrite := manager.Mkdir(ctx, "/x", space.WriteOptions{})
-		if list, _ := f.Albums().ListForUser(f.accountIDs["owner"]); len(list) > 0 || !errors.Is(errView, space.ErrNotFound) || !errors.Is(errWrite, space.ErrNotFound) {
+		if list, _ := albumsOf(f).ListForUser(f.accountIDs["owner"]); len(list) > 0 || !errors.Is(errView, space.ErrNotFound) || !errors.Is(errWrite, space.ErrNotFound) {
 			f.t.Errorf("an ended album: %v, %v, %v", list, errView, errWrite)
 		}
-		f.must(f.Albums().Undelete(ctx, f.accountIDs["owner"], a.SpaceName))
+		f.must(albumsOf(f).Undelete(ctx, f.accountIDs["owner"], a.SpaceName))
 		_, err := f.userFS("looker", a.SpaceName).Stat(ctx, "/stays")
 		f.must(err)
 	})

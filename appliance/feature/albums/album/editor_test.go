@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/circle/spaceprovider"
 	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/files/space"
 	"redhen/raftnode/fsm/catalog"
@@ -29,7 +28,7 @@ func (e testEnv) setAdder(a album.Album, canEdit bool) {
 	e.t.Helper()
 	e.WaitSettled()
 	m := circlestate.SpaceMember{Account: e.accountIDs["adder"], Permission: circlestate.PermissionAdd, CanEdit: canEdit}
-	e.must(e.Albums().SetMemberPermission(e.t.Context(), e.accountIDs["owner"], a.SpaceName, m))
+	e.must(albumsOf(e).SetMemberPermission(e.t.Context(), e.accountIDs["owner"], a.SpaceName, m))
 }
 
 // shareFolder shares a new folder of the owner with the user "looker".
@@ -37,7 +36,7 @@ func (e testEnv) shareFolder(path string) (album.Album, error) {
 	e.WaitSettled()
 	e.must(errOf(e.userFS("owner", "owner").EnsureFolder(e.t.Context(), path)))
 	looker := circlestate.SpaceMember{Account: e.accountIDs["looker"], Permission: circlestate.PermissionView}
-	return e.Albums().ShareFolder(e.t.Context(), e.accountIDs["owner"], path, []circlestate.SpaceMember{looker})
+	return albumsOf(e).ShareFolder(e.t.Context(), e.accountIDs["owner"], path, []circlestate.SpaceMember{looker})
 }
 
 func TestEditor_ChangesEverythingButManagesNothing(t *testing.T) {
@@ -65,8 +64,8 @@ func TestEditor_ChangesEverythingButManagesNothing(t *testing.T) {
 			f.wantErr("the owner's trash", errOf(editor.RestoreFromTrash(ctx, gone.NodeID, none)), space.ErrNotFound)
 			f.wantErr("the root", errOf(editor.SetProps(ctx, "/", map[string][]byte{"x": {1}}, none)), space.ErrNotAuthor)
 			carer := circlestate.SpaceMember{Account: f.accountIDs["carer"], Permission: circlestate.PermissionView}
-			f.wantErr("sharing on", f.Albums().SetMemberPermission(ctx, editorID, a.SpaceName, carer), space.ErrReadOnly)
-			provider := spaceprovider.New(f.RaftNode(), f.ID(), nil)
+			f.wantErr("sharing on", albumsOf(f).SetMemberPermission(ctx, editorID, a.SpaceName, carer), space.ErrReadOnly)
+			provider := f.Core().Spaces
 			if errOf(provider.NewRewindService().Open(editorID, a.SpaceName)) == nil || errOf(provider.TrashPurger(time.Now).Preview(ctx, editorID, a.SpaceName, []catalog.NodeID{gone.NodeID})) == nil {
 				t.Error("an editor can rewind or purge")
 			}
@@ -86,7 +85,7 @@ func TestEditor_CannotEraseThroughTheirOwnTrash(t *testing.T) {
 		f.writeFile(f.userFS("adder", a.SpaceName), "/mine", "bait")
 		bait := f.writeFile(own, "/bait", "bait")
 		f.must(errOf(own.Remove(ctx, "/bait", space.WriteOptions{})))
-		preview, err := spaceprovider.New(f.RaftNode(), f.ID(), nil).TrashPurger(time.Now).Preview(ctx, f.accountIDs["adder"], "adder", []catalog.NodeID{bait.NodeID})
+		preview, err := f.Core().Spaces.TrashPurger(time.Now).Preview(ctx, f.accountIDs["adder"], "adder", []catalog.NodeID{bait.NodeID})
 		f.must(err)
 		if got := preview.AffectedAlbums[0].RemovableFiles; len(got) != 1 || got[0].Name != "mine" {
 			t.Errorf("the editor can erase %v", got)
@@ -96,7 +95,7 @@ func TestEditor_CannotEraseThroughTheirOwnTrash(t *testing.T) {
 
 func TestShareFolder_ListsAndRefusals(t *testing.T) {
 	withTestEnv(t, func(f testEnv) {
-		ctx, albums, owner, looker := f.t.Context(), f.Albums(), f.accountIDs["owner"], f.accountIDs["looker"]
+		ctx, albums, owner, looker := f.t.Context(), albumsOf(f), f.accountIDs["owner"], f.accountIDs["looker"]
 		for _, path := range []string{"/", "/Calendars", "/contacts/Family"} {
 			f.wantErr(path, errOf(f.shareFolder(path)), album.ErrFolderNotShareable)
 		}

@@ -26,7 +26,7 @@ type testEnv struct {
 
 func withTestEnv(t *testing.T, fn func(f testEnv)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{})
+		w := newSimulation(t, appliancetest.Config{})
 		f := testEnv{w.StartBox("oak", "Oak Street", w.Net.AddMachine()), t, map[string]ident.AccountID{}}
 		f.CreateCircle("Henhouse", "owner")
 		for _, login := range []string{"owner", "carer", "adder", "looker"} {
@@ -37,7 +37,7 @@ func withTestEnv(t *testing.T, fn func(f testEnv)) {
 			f.must(err)
 			f.accountIDs[login] = acc.ID
 		}
-		w.WaitUntil("there are albums", time.Minute, func() bool { return f.Albums().CheckCanCommit() == nil })
+		w.WaitUntil("there are albums", time.Minute, func() bool { return albumsOf(f).CheckCanCommit() == nil })
 		fn(f)
 	})
 }
@@ -46,7 +46,7 @@ func (e testEnv) must(err error) { e.t.Helper(); testkit.Must(e.t, err) }
 
 func (e testEnv) createAlbum(title string) album.Album {
 	e.t.Helper()
-	a, err := e.Albums().CreateAlbum(e.t.Context(), e.accountIDs["owner"], album.CreateOptions{Title: title, Members: []circlestate.SpaceMember{
+	a, err := albumsOf(e).CreateAlbum(e.t.Context(), e.accountIDs["owner"], album.CreateOptions{Title: title, Members: []circlestate.SpaceMember{
 		{Account: e.accountIDs["looker"], Permission: circlestate.PermissionView}, {Account: e.accountIDs["adder"], Permission: circlestate.PermissionAdd}, {Account: e.accountIDs["carer"], Permission: circlestate.PermissionManage},
 	}})
 	e.must(err)

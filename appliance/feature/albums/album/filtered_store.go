@@ -13,10 +13,7 @@ import (
 )
 
 // reactionsDir is the top-level folder of an album that stores its hearts and comments.
-const reactionsDir = ".about"
-
-// ReactionsFolder is the name of that folder, for packages that must leave it alone.
-const ReactionsFolder = reactionsDir
+const reactionsDir = space.ReactionsFolder
 
 func isReactionsPath(path string) bool {
 	top, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/circle/spaceprovider"
 	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/files/rewind"
 	"redhen/appliance/files/space"
@@ -107,7 +106,7 @@ func TestFollower_PassesOnChanges(t *testing.T) {
 		e.wantVisibility("/b.jpg", "")
 
 		// A former member can still withdraw a photo, but no longer writes captions.
-		e.must(f.Albums().Leave(ctx, f.accountIDs["adder"], a.SpaceName))
+		e.must(albumsOf(f).Leave(ctx, f.accountIDs["adder"], a.SpaceName))
 		e.album = f.userFS("owner", a.SpaceName)
 		e.set(e.own, "/Trip/a.jpg", photometa.CaptionProp, []byte("Sea"))
 		e.want(photometa.CaptionProp, map[string]string{"/a.jpg": "Lake"})
@@ -155,7 +154,7 @@ func TestFollower_TellsMovesFromDeletions(t *testing.T) {
 func TestFollower_MatchesEarlierCopies(t *testing.T) {
 	withTestEnv(t, func(f testEnv) {
 		a, ctx := f.createAlbum("Summer"), f.t.Context()
-		folder, err := f.Albums().CreateAlbum(ctx, f.accountIDs["owner"], album.CreateOptions{Title: "Recipes", IsSharedFolder: true, Members: a.Members[1:]})
+		folder, err := albumsOf(f).CreateAlbum(ctx, f.accountIDs["owner"], album.CreateOptions{Title: "Recipes", IsSharedFolder: true, Members: a.Members[1:]})
 		f.must(err)
 		e := f.follow("owner", a)
 		for _, path := range []string{"/a.jpg", "/gone.jpg", "/theirs.jpg"} {
@@ -183,7 +182,7 @@ func TestFollower_MatchesEarlierCopies(t *testing.T) {
 // the follower has set.
 func (e followEnv) rewind(spaceName string, to time.Time) {
 	e.t.Helper()
-	sp, err := spaceprovider.New(e.RaftNode(), e.ID(), nil).NewRewindService().Open(e.accountIDs["owner"], spaceName)
+	sp, err := e.Core().Spaces.NewRewindService().Open(e.accountIDs["owner"], spaceName)
 	e.must(err)
 	e.must(errOf(sp.Rewind(e.t.Context(), rewind.Request{To: to, Reopen: catalog.Withdrawals{Hidden: true}}, func(int, int) {})))
 }
@@ -258,7 +257,7 @@ func TestFollower_LostOriginalHidesNothing(t *testing.T) {
 
 func TestFollower_SurvivesFireAndPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{})
+		w := newSimulation(t, appliancetest.Config{})
 		oak := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
 		oak.CreateCircle("Henhouse", "owner")
 		for _, name := range []string{"elm", "ash"} {
@@ -268,7 +267,7 @@ func TestFollower_SurvivesFireAndPartition(t *testing.T) {
 		acc, err := oak.Circle().Account("owner")
 		f := testEnv{oak, t, map[string]ident.AccountID{"owner": acc.ID}}
 		f.must(err)
-		a, err := oak.Albums().CreateAlbum(t.Context(), acc.ID, album.CreateOptions{Title: "Summer"})
+		a, err := albumsOf(oak).CreateAlbum(t.Context(), acc.ID, album.CreateOptions{Title: "Summer"})
 		f.must(err)
 		e := f.follow("owner", a)
 		e.add("/a.jpg")

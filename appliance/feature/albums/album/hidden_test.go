@@ -17,7 +17,7 @@ func TestSetCopiesHidden_AffectsOnlyOwnIdenticalFiles(t *testing.T) {
 		f.writeFile(shared, "/a.jpg", "other")
 		f.writeFile(f.userFS("adder", name), "/theirs.jpg", "photo")
 		for _, hidden := range []bool{true, false} {
-			f.must(f.Albums().SetCopiesHidden(f.t.Context(), own, []string{"/a.jpg"}, hidden))
+			f.must(albumsOf(f).SetCopiesHidden(f.t.Context(), own, []string{"/a.jpg"}, hidden))
 			for path, want := range map[string]bool{"/renamed.jpg": hidden, "/a.jpg": false, "/theirs.jpg": false} {
 				if info, err := shared.Stat(f.t.Context(), path); err != nil || photometa.IsHidden(info.Props) != want {
 					f.t.Errorf("%s: properties %q, error %v; want hidden: %t", path, info.Props, err, want)

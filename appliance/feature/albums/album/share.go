@@ -3,7 +3,6 @@ package album
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"redhen/appliance/files/space"
 	"redhen/appliance/i18n"
@@ -14,12 +13,6 @@ import (
 // ErrFolderNotShareable rejects sharing a photo, all of a user's files, or a folder that holds
 // calendars or contacts, which have their own sharing.
 var ErrFolderNotShareable = i18n.Refusal("not-shareable", "share.error.not-shareable")
-
-// IsShareablePath reports whether a folder with the given clean path can be shared in place.
-func IsShareablePath(path string) bool {
-	top, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
-	return top != "" && !strings.EqualFold(top, "Calendars") && !strings.EqualFold(top, "Contacts")
-}
 
 // CanShareFolders reports whether all boxes support folder shares, library shares and
 // [circlestate.SpaceMember.CanEdit].

@@ -20,7 +20,7 @@ func (albums Albums) CanShareFiles() bool {
 // IsShareableDocument reports whether a file of a personal space can be shared in place. Photos and
 // videos go into albums instead, where they can get likes and comments.
 func IsShareableDocument(file space.Info) bool {
-	isInShareableFolder := path.Dir(file.Path) == "/" || IsShareablePath(file.Path)
+	isInShareableFolder := path.Dir(file.Path) == "/" || space.IsShareablePath(file.Path)
 	return !file.IsDir && isInShareableFolder && !isReactionsPath(file.Name) && !photometa.IsPhotoOrVideo(file.Name) && !photometa.IsHidden(file.Props)
 }
 
@@ -32,7 +32,7 @@ func (a Album) IsSharedFile() bool { return a.Share != nil && a.Share.IsFile() }
 func (albums Albums) shareOf(own circlestate.Space, entry space.Info) (circlestate.Share, error) {
 	share := circlestate.Share{Space: own.ID, Folder: entry.NodeID, Title: sharedspace.TruncateTitle(entry.Name)}
 	switch {
-	case entry.IsDir && IsShareablePath(entry.Path):
+	case entry.IsDir && space.IsShareablePath(entry.Path):
 	case !IsShareableDocument(entry):
 		return share, ErrFolderNotShareable
 	case !albums.CanShareFiles():

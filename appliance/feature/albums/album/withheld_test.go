@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/circle/spaceprovider"
 	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/files/rewind"
 	"redhen/appliance/files/space"
@@ -30,7 +29,7 @@ func (e testEnv) everythingShown(login string, a album.Album, since time.Time, f
 			text += file.Path
 		}
 	}
-	provider := spaceprovider.New(e.RaftNode(), e.ID(), nil)
+	provider := e.Core().Spaces
 	if purge, err := provider.TrashPurger(time.Now).Preview(ctx, e.accountIDs[login], a.SpaceName, []catalog.NodeID{catalog.RootNodeID}); err == nil {
 		text += fmt.Sprint(purge.Items)
 	}
@@ -79,7 +78,7 @@ func TestAlbum_WithholdsWhatTheOwnerDeletedOrHid(t *testing.T) {
 		// A manager's rewind undoes their removal of a copy only if the original still exists.
 		e.done(carer.Remove(ctx, "/kept.jpg", none))
 		time.Sleep(time.Second)
-		sp, err := spaceprovider.New(f.RaftNode(), f.ID(), nil).NewRewindService().Open(f.accountIDs["carer"], a.SpaceName)
+		sp, err := f.Core().Spaces.NewRewindService().Open(f.accountIDs["carer"], a.SpaceName)
 		f.must(err)
 		f.must(errOf(sp.Rewind(ctx, rewind.Request{To: since, Reopen: catalog.Withdrawals{Deleted: true}}, func(int, int) {})))
 		f.wantErr("the copy of a deleted photo", errOf(e.album.Stat(ctx, "/trashed.jpg")), space.ErrNotFound)
@@ -107,7 +106,7 @@ func TestFollower_HidesCopiesInAFolderFromASelection(t *testing.T) {
 				files = append(files, f.writeFile(own, path, path))
 			}
 			selection := &circlestate.Selection{SourceFilesDigest: album.SelectionDigest(files)}
-			folder, err := f.Albums().CreateAlbum(ctx, f.accountIDs["owner"], album.CreateOptions{Title: "Sent", IsSharedFolder: true, Selection: selection})
+			folder, err := albumsOf(f).CreateAlbum(ctx, f.accountIDs["owner"], album.CreateOptions{Title: "Sent", IsSharedFolder: true, Selection: selection})
 			f.must(err)
 			e := f.follow("owner", folder)
 			f.must(errOf(album.CopyFiles(ctx, e.album, "/", own, paths...)))

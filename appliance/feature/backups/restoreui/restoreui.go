@@ -64,7 +64,7 @@ func (p *Pages) Routes() page.Routes {
 		}
 	}
 	return page.Routes{
-		Templates: templates, Sessionless: blank, Cards: page.Cards{page.CardsSecurity: p.actionCards},
+		Templates: templates, Sessionless: blank, Cards: page.Cards{page.CardsRestore: p.actionCards},
 		Sections:      IsDownloading.From(func(*page.Request) bool { return p.Manager.Status().CircleName != "" }),
 		Authenticated: map[string]page.Handler{"POST /me/restored": page.WithCommitTimeout(p.handleReviewed)},
 		BoxKeeper:     map[string]page.Handler{"GET /box/rejoin": page.WithForm(p.handleRejoin), "POST /box/rejoin": page.WithForm(p.handleRejoin)},

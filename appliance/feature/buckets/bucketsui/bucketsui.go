@@ -38,7 +38,7 @@ type Pages struct {
 
 // Routes returns the routes of the bucket pages.
 func (p *Pages) Routes() page.Routes {
-	return page.Routes{Templates: templates, Cards: page.Cards{page.CardsSecurity: p.exposedKeyCards, page.CardsKeeper: p.orphanCards}, MenuEntry: p.menuEntry, RemovalNotice: p.AccountClosureNotice, Authenticated: map[string]page.Handler{
+	return page.Routes{Templates: templates, Cards: page.Cards{page.CardsKeys: p.exposedKeyCards, page.CardsKeeper: p.orphanCards}, MenuEntry: p.menuEntry, RemovalNotice: p.AccountClosureNotice, Authenticated: map[string]page.Handler{
 		"GET /buckets":                 func(q *page.Request) error { return p.renderList(q, q.NewForm()) },
 		"POST /buckets":                formHandler(p.applyListForm, p.renderList),
 		"GET /buckets/{bucket}":        func(q *page.Request) error { return p.renderBucket(q, q.NewForm()) },

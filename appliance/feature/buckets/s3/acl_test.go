@@ -25,7 +25,7 @@ func TestListing_IsPublicOnlyOnRequest(t *testing.T) {
 		c.box.AddAccount("dora")
 		dora, err := c.box.Circle().Account("dora")
 		must(t, err)
-		must(t, c.box.Buckets().SetRole(t.Context(), c.key.Account, "eggs", dora.ID, "write"))
+		must(t, bucketsOf(c.box).SetRole(t.Context(), c.key.Account, "eggs", dora.ID, "write"))
 		writer := c
 		writer.key.Account = dora.ID
 		writer.withKey(bucket.KeyOptions{}).expect("403", "PUT /eggs?acl", "", "X-Amz-Acl", "public-read")

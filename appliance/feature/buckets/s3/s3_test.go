@@ -46,7 +46,7 @@ var must = testkit.Must
 // withCircle runs test with one client for each house of a simulated circle.
 func withCircle(t *testing.T, houses int, test func(t *testing.T, at []client)) {
 	synctest.Test(t, func(t *testing.T) {
-		env := appliancetest.New(t, appliancetest.Config{EnableWebUI: true, NetworkConfig: p2ptest.Config{OneWayLatency: 5 * time.Millisecond}})
+		env := newSimulation(t, appliancetest.Config{EnableWebUI: true, NetworkConfig: p2ptest.Config{OneWayLatency: 5 * time.Millisecond}})
 		first := env.StartBox("anna", "anna", env.Net.AddMachine())
 		first.CreateCircle("Hens", "anna")
 		for _, name := range []string{"ben", "cleo"}[:houses-1] {
@@ -59,7 +59,7 @@ func withCircle(t *testing.T, houses int, test func(t *testing.T, at []client)) 
 			user = account.ID
 			return nil
 		}))
-		_, err := first.Buckets().Create(t.Context(), user, "eggs", false)
+		_, err := bucketsOf(first).Create(t.Context(), user, "eggs", false)
 		must(t, err)
 		c := client{t: t, box: first, key: bucket.Key{Account: user}, from: "127.0.0.1"}.withKey(bucket.KeyOptions{Bucket: "eggs"})
 		env.WaitForReplication(houses, 5*time.Minute)
@@ -72,14 +72,14 @@ func withCircle(t *testing.T, houses int, test func(t *testing.T, at []client)) 
 }
 
 func (c client) withKey(o bucket.KeyOptions) client {
-	key, err := c.box.Buckets().CreateKey(c.t.Context(), c.key.Account, o)
+	key, err := bucketsOf(c.box).CreateKey(c.t.Context(), c.key.Account, o)
 	must(c.t, err)
 	c.key = key
 	return c
 }
 
 func (c client) newHandler() *s3.Handler {
-	return s3.NewHandler(s3.Config{Node: c.box.RaftNode(), Buckets: c.box.Buckets(), IsOwnHost: isOwnHost, Logger: slog.New(slog.DiscardHandler)})
+	return s3.NewHandler(s3.Config{Node: c.box.RaftNode(), Buckets: bucketsOf(c.box), IsOwnHost: isOwnHost, Logger: slog.New(slog.DiscardHandler)})
 }
 
 // send sends the request "METHOD TARGET". The header arguments alternate between names and values.
@@ -194,7 +194,7 @@ func TestAccessKeys_AreLimitedToTheirRights(t *testing.T) {
 		c.expect("403 AccessDenied", "PUT /eggs/a", "", "X-Amz-Copy-Source", "private/a")
 		reader.expect("403 AccessDenied", "DELETE /private/a", "")
 		reader.expect("200 secret$", "GET /private/a", "")
-		must(t, c.box.Buckets().RevokeKey(t.Context(), c.key.Account, reader.key.ID))
+		must(t, bucketsOf(c.box).RevokeKey(t.Context(), c.key.Account, reader.key.ID))
 		reader.expect("403 InvalidAccessKeyId", "GET /private/a", "")
 		c.from = "203.0.113.7"
 		c.expect("403 HTTPS", "GET /eggs", "")
@@ -207,7 +207,7 @@ func TestAccessKeys_AreLimitedToTheirRights(t *testing.T) {
 
 func TestDeleteBucket_LosesNoAcknowledgedObject(t *testing.T) {
 	withCircle(t, 2, func(t *testing.T, at []client) {
-		if at[0].box.Gateway().CircleLeader(t.Context()) != at[0].box.ID() {
+		if at[0].box.Core().Gateway.CircleLeader(t.Context()) != at[0].box.ID() {
 			slices.Reverse(at)
 		}
 		leader, follower := at[0].withKey(bucket.KeyOptions{}), at[1]
@@ -217,7 +217,7 @@ func TestDeleteBucket_LosesNoAcknowledgedObject(t *testing.T) {
 
 		// The upload is committed after the last check, at a box that has not heard of the deletion.
 		checks := 0
-		err = leader.box.Buckets().DeleteWithKey(t.Context(), leader.key, "eggs", func(context.Context) error {
+		err = bucketsOf(leader.box).DeleteWithKey(t.Context(), leader.key, "eggs", func(context.Context) error {
 			if checks++; checks == 1 {
 				return nil
 			}

@@ -26,7 +26,7 @@ func TestForRun_DoesNotCountTheProgramsOwnLinksAsVisitorTraffic(t *testing.T) {
 		_, err := c.box.RaftNode().Space(c.key.Bucket).WriteObjects(t.Context(), c.key.Account, raftnode.ObjectWrite{Put: lease})
 		must(t, err)
 		exhausted := s3.NewHandler(s3.Config{
-			Node: c.box.RaftNode(), Buckets: c.box.Buckets(), Logger: slog.New(slog.DiscardHandler),
+			Node: c.box.RaftNode(), Buckets: bucketsOf(c.box), Logger: slog.New(slog.DiscardHandler),
 			ThrottleVisitor: func(w http.ResponseWriter, _ *http.Request, _ func() error) (http.ResponseWriter, error) {
 				return w, io.EOF
 			},

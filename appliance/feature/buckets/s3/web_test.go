@@ -162,7 +162,7 @@ func TestPublic_TakesNoPathFromOtherFrontends(t *testing.T) {
 			c.expect("200", "PUT /"+name, "", "X-Amz-Acl", "public-read")
 			c.expect("200", "PUT "+path, "planted")
 			rules, _ := bucket.CORSRulesFor("https://evil.example")
-			must(t, c.box.Buckets().SetCORS(t.Context(), c.key.Account, name, rules))
+			must(t, bucketsOf(c.box).SetCORS(t.Context(), c.key.Account, name, rules))
 			if r := c.box.NewBrowser().Get(path); r.Body == "planted" {
 				t.Errorf("the bucket answers GET %s", path)
 			}
@@ -229,7 +229,7 @@ func (c client) startRun(id string, b bucket.Bucket) client {
 	c.key = bucket.Key{ID: id, Secret: id, Account: b.OwnerID, Bucket: b.ID}
 	_, err := c.box.RaftNode().Space(b.ID).WriteObjects(c.t.Context(), "", raftnode.ObjectWrite{Put: &catalog.Object{Name: catalog.LeaseName, ETag: id}})
 	must(c.t, err)
-	must(c.t, c.box.Buckets().PublishRun(c.t.Context(), s3.Run{ID: id, Key: c.key}))
+	must(c.t, bucketsOf(c.box).PublishRun(c.t.Context(), s3.Run{ID: id, Key: c.key}))
 	return c
 }
 
@@ -242,9 +242,9 @@ func (c client) endRun() {
 func (c client) createService(login string) bucket.Bucket {
 	owner, err := c.box.Circle().Account(login)
 	must(c.t, err)
-	_, err = c.box.Services().Create(c.t.Context(), owner.ID, "notes", service.Change{})
+	_, err = servicesOf(c.box).Create(c.t.Context(), owner.ID, "notes", service.Change{})
 	must(c.t, err)
-	return c.box.Buckets().Local("notes")
+	return bucketsOf(c.box).Local("notes")
 }
 
 func TestService_KeepsWhatUsersKeysDelete(t *testing.T) {
@@ -291,12 +291,12 @@ func TestRunKey_OutlivesTheOwnerButNotATheft(t *testing.T) {
 			must(t, err)
 		}
 		time.Sleep(time.Minute)
-		must(t, c.box.Buckets().PublishRun(t.Context(), s3.Run{ID: "first", Key: run.key}))
+		must(t, bucketsOf(c.box).PublishRun(t.Context(), s3.Run{ID: "first", Key: run.key}))
 		run.expect("403 stolen", "GET /notes/a", "")
 		run = run.startRun("second", notes)
 		run.expect("200 egg$", "GET /notes/a", "")
 		run.key.Secret = "after a power cut"
-		must(t, run.box.Buckets().PublishRun(t.Context(), s3.Run{ID: "second", Key: run.key}))
+		must(t, bucketsOf(run.box).PublishRun(t.Context(), s3.Run{ID: "second", Key: run.key}))
 		run.expect("200 egg$", "GET /notes/a", "")
 	})
 }

@@ -22,8 +22,8 @@ type CollectionKind string
 
 // The kinds of collection.
 const (
-	KindCalendar    CollectionKind = "Calendars"
-	KindAddressBook CollectionKind = "Contacts"
+	KindCalendar    CollectionKind = space.CalendarsFolder
+	KindAddressBook CollectionKind = space.ContactsFolder
 )
 
 // FileExtension returns the file extension for items of this kind.

@@ -17,12 +17,12 @@ import (
 
 // userAtBox returns a user of a simulated box.
 func userAtBox(t *testing.T, b *appliancetest.Box, login string) *testEnv {
-	return &testEnv{Organizer: b.Organizer(), t: t, files: must(b.OpenUserSpace(t.Context(), login))}
+	return &testEnv{Organizer: organizerOf(b), t: t, files: must(b.OpenUserSpace(t.Context(), login))}
 }
 
 func TestSharedCalendar_MergesEditsAtTwoHousesAndSurvivesFire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{EnableWebUI: true})
+		w := newSimulation(t, appliancetest.Config{EnableWebUI: true})
 		oak, mill := w.StartBox("oak", "Oak Street", w.Net.AddMachine()), w.StartBox("mill", "Mill Lane", w.Net.AddMachine())
 		oak.CreateCircle("Henhouse", "ada")
 		mill.Join(oak, "bert")
@@ -33,8 +33,8 @@ func TestSharedCalendar_MergesEditsAtTwoHousesAndSurvivesFire(t *testing.T) {
 		requireErrorIs(t, ada.putInCollection(own, "dinner.ics", makeEvent("dinner", "Dinner")), nil)
 		ada.shareDefaultCalendar(bert, organizer.AccessEdit)
 		ref := sharelink.CalendarRef{Owner: ada.files.Account(), Folder: own.NodeID}
-		key := must(oak.ShareLinks().CreateForCalendar(t.Context(), ref))
-		assertEqual(t, must(oak.ShareLinks().CreateForCalendar(t.Context(), ref)), key)
+		key := must(shareLinksOf(oak).CreateForCalendar(t.Context(), ref))
+		assertEqual(t, must(shareLinksOf(oak).CreateForCalendar(t.Context(), ref)), key)
 		w.WaitForReplication(2, time.Minute)
 		etag := oak.NewBrowser().Get(sharelink.CalendarPath(key)).Header.Get("ETag")
 		fetch := func() pagetest.Response {
@@ -42,7 +42,7 @@ func TestSharedCalendar_MergesEditsAtTwoHousesAndSurvivesFire(t *testing.T) {
 		}
 		assertEqual(t, fetch().StatusCode, http.StatusNotModified)
 		assertEqual(t, mill.NewBrowser().Get("/s/"+key).StatusCode, http.StatusNotFound) // the key does not open the folder
-		assertEqual(t, len(must(oak.ShareLinks().ListForUser(ref.Owner))), 0)
+		assertEqual(t, len(must(shareLinksOf(oak).ListForUser(ref.Owner))), 0)
 
 		mill.Machine.SetUnplugged(true)
 		time.Sleep(time.Minute)
@@ -60,14 +60,14 @@ func TestSharedCalendar_MergesEditsAtTwoHousesAndSurvivesFire(t *testing.T) {
 		if feed := fetch(); !strings.Contains(feed.Body, "SUMMARY:Supper") || strings.Contains(feed.Body, "Gift") {
 			t.Errorf("the link answers %d %q, want only the public event", feed.StatusCode, feed.Body)
 		}
-		must(mill.ShareLinks().RevokeForCalendar(t.Context(), ref))
+		must(shareLinksOf(mill).RevokeForCalendar(t.Context(), ref))
 		assertEqual(t, fetch().StatusCode, http.StatusNotFound)
 	})
 }
 
 func TestSharedCalendar_OutlivesOwnersAccount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{EnableWebUI: true})
+		w := newSimulation(t, appliancetest.Config{EnableWebUI: true})
 		oak := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
 		oak.CreateCircle("Henhouse", "ada")
 		oak.AddAccount("cleo")

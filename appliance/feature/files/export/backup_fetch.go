@@ -174,7 +174,7 @@ func (f *Fetcher) fetch(ctx context.Context, r FetchRequest) error {
 	if err != nil {
 		return err
 	}
-	to, err := f.spaces.OrganizerCircle().PersonalSpace(r.User, r.User, false)
+	to, err := f.spaces.PersonalSpace(r.User, r.User, false)
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/feature/buckets/bucket"
 	"redhen/appliance/feature/calendars/organizer"
+	"redhen/appliance/feature/sitehost/site"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/download/zipstream"
 	"redhen/appliance/i18n"
@@ -23,18 +24,20 @@ import (
 // called, and it treats every space as plain files.
 type Source struct {
 	Spaces    *spaceprovider.Provider
+	Albums    album.Albums
+	Sites     site.Sites
 	Buckets   bucket.Buckets
 	Organizer *organizer.Organizer
 	Programs  Programs
 }
 
 func (s Source) reactions() *album.ReactionStore {
-	return album.NewReactionStore(s.Spaces.Albums(), time.Now)
+	return album.NewReactionStore(s.Albums, time.Now)
 }
 
 // nameOf returns the display name of a user, or else the account ID.
 func (s Source) nameOf(id ident.AccountID) string {
-	users, _ := s.Spaces.OrganizerCircle().Users()
+	users, _ := s.Organizer.Circle.Users()
 	if i := slices.IndexFunc(users, func(u organizer.User) bool { return u.ID == id }); i >= 0 {
 		return users[i].Name
 	}
@@ -47,9 +50,9 @@ func (s Source) Space(files *space.FS, name string) Space {
 	if s.Spaces == nil {
 		return tree
 	}
-	_, err := s.Spaces.Sites().ByName(name)
+	_, err := s.Sites.ByName(name)
 	tree.isSite = err == nil
-	if a, err := s.Spaces.Albums().FindByName(files.Account(), name); err == nil {
+	if a, err := s.Albums.FindByName(files.Account(), name); err == nil {
 		if tree.Album = &a; !a.IsSharedFolder && !a.IsLinkOnly {
 			tree.AlbumTitle = a.Title
 		}
@@ -108,7 +111,7 @@ type person struct {
 }
 
 func (p person) ownFiles() (*space.FS, error) {
-	return p.Spaces.OrganizerCircle().PersonalSpace(p.user, p.user, true)
+	return p.Spaces.PersonalSpace(p.user, p.user, true)
 }
 
 func (p person) spacePart(title, name string) part {
@@ -125,7 +128,7 @@ func (p person) spacePart(title, name string) part {
 
 func (p person) albums(sharedFolders bool) folder {
 	return func(context.Context) (parts []part, _ error) {
-		list, err := p.Spaces.Albums().ListWithLinkOnly(p.user)
+		list, err := p.Albums.ListWithLinkOnly(p.user)
 		for _, a := range list {
 			if a.IsSharedFolder == sharedFolders && a.Share == nil {
 				parts = append(parts, p.spacePart(a.FolderName, a.SpaceName))
@@ -136,7 +139,7 @@ func (p person) albums(sharedFolders bool) folder {
 }
 
 func (p person) sites(context.Context) (parts []part, _ error) {
-	list, err := p.Spaces.Sites().List()
+	list, err := p.Sites.List()
 	for _, s := range list {
 		if s.HasEditor(p.user) && s.DeletedAt.IsZero() {
 			parts = append(parts, p.spacePart(s.Title, s.Name))

@@ -12,8 +12,8 @@ import (
 // describeShares returns a line of text for each folder that is shared in place with or by the user.
 // The files of such a folder are only in the export of its owner.
 func (p person) describeShares(ctx context.Context) (string, error) {
-	received, err := p.Spaces.Albums().ListForUser(p.user)
-	own, ownErr := p.Spaces.Albums().SharedByUser(p.user)
+	received, err := p.Albums.ListForUser(p.user)
+	own, ownErr := p.Albums.SharedByUser(p.user)
 	files, filesErr := p.ownFiles()
 	var text strings.Builder
 	for _, a := range slices.Concat(own, received) {

@@ -11,9 +11,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redhen/appliance"
 	"redhen/appliance/account"
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/core"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/p2p/p2ptest"
 )
@@ -35,7 +35,7 @@ type testEnv struct {
 func runInCircle(t *testing.T, houses int, scenario func(t *testing.T, w *testEnv)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &testEnv{t: t}
-		w.Env = appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 5 * time.Millisecond}, EnableWebUI: true, ModifyConfig: w.configureBox})
+		w.Env = newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 5 * time.Millisecond}, EnableWebUI: true, ModifyConfig: w.configureBox})
 		w.oak = w.StartBox("oak", "Oak Street", w.Net.AddMachine())
 		w.oak.CreateCircle("Henhouse", "ada")
 		if houses > 1 {
@@ -53,7 +53,7 @@ func runInCircle(t *testing.T, houses int, scenario func(t *testing.T, w *testEn
 	})
 }
 
-func (e *testEnv) configureBox(_ *appliancetest.Box, cfg *appliance.Config) {
+func (e *testEnv) configureBox(_ *appliancetest.Box, cfg *core.Config) {
 	if e.screen != nil {
 		cfg.ScreenAndLight.Screen = e.screen
 	}
@@ -73,7 +73,7 @@ func (e *testEnv) powerOffFor(d time.Duration) {
 
 // keeperOf returns the login name of the keeper of a box, as the box at knows it.
 func (e *testEnv) keeperOf(box string, at *appliancetest.Box) string {
-	s, _ := at.HandoverManager().State() // the state is empty while the box starts
+	s, _ := handoverManagerOf(at).State() // the state is empty while the box starts
 	for _, k := range s.Keepers {
 		for _, b := range k.Boxes {
 			if b.Name == box {
@@ -198,7 +198,7 @@ func (e *testEnv) resetPasswordAt(at *appliancetest.Box, login string) *browserU
 // pendingTransferID returns the ID of the only pending transfer.
 func (e *testEnv) pendingTransferID(at *appliancetest.Box) string {
 	e.t.Helper()
-	s, err := at.HandoverManager().State()
+	s, err := handoverManagerOf(at).State()
 	if err != nil || len(s.PendingTransfers) != 1 {
 		e.t.Fatalf("got %+v, %v; want one matter", s.PendingTransfers, err)
 	}

@@ -102,7 +102,7 @@ func TestInheritance_SignOfLifeSurvivesPartitionAndCrash(t *testing.T) {
 		w.oak.Crash()
 		w.oak.Start()
 		w.WaitUntil("it ends", 2*time.Minute, func() bool {
-			s, err := w.mill.HandoverManager().State()
+			s, err := handoverManagerOf(w.mill).State()
 			return err == nil && len(s.PendingTransfers) == 0
 		})
 		zoe.open("/").wantText("ada logged in")

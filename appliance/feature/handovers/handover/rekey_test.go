@@ -39,7 +39,7 @@ func TestRekey_AllowsDeclaringHouseLost(t *testing.T) {
 		// To request a new signing key, ada must enter a code that proves that she is at her box.
 		// Bert helped to reset her password and may know it, so the password alone must neither
 		// reveal that code nor start the request.
-		code := w.oak.HandoverManager().PresenceCode()
+		code := handoverManagerOf(w.oak).PresenceCode()
 		ada.clickLink("@torch.word").wantText("go to oak").wantNoText("@torch.word.button")
 		ada.post("/keepers/word", "code", code, "password", ada.password).wantNoText("@torch.signed", "@signs.signed")
 		ada.moveTo(w.oak).open("/box").wantText(cannotSignText).clickLink("@torch.word").wantNoText(code)
@@ -71,7 +71,7 @@ func TestRekey_HelperCannotConfirmWithTwoKeepers(t *testing.T) {
 		// changes the password and after it is reset at bert's own box.
 		ada.open("/me").submit("@me.password.button", "old-password", ada.password, "password", "yet another one").open("/").wantText("@torch.next.helped|helper=bert")
 		w.resetPasswordAt(w.mill, "ada").wantText("@torch.next.helped|helper=bert")
-		if code := w.oak.HandoverManager().PresenceCode(); code != "" {
+		if code := handoverManagerOf(w.oak).PresenceCode(); code != "" {
 			t.Errorf("the box shows %q, which leads nowhere", code)
 		}
 
@@ -98,7 +98,7 @@ func TestRekey_HelperCannotConfirmWithTwoKeepers(t *testing.T) {
 		ada.open("/circle/takeover").wantText("@signs.instead.head", "lost: bert.")
 		w.logIn("zoe", w.oak).post("/circle/takeover", "house1", "Mill Lane", "password", appliancetest.PasswordFor("zoe")).wantNoText("@takeover.done")
 		bert.moveTo(w.oak).open("/circle/takeover").wantText("@signs.instead").submitWithPassword("Report as lost", "house1", "Mill Lane").wantText("The circle is now running without Mill Lane.")
-		ada.open("/keepers/word").submitWithPassword("@torch.word.button", "code", w.oak.HandoverManager().PresenceCode()).wantText("@torch.no.counts")
+		ada.open("/keepers/word").submitWithPassword("@torch.word.button", "code", handoverManagerOf(w.oak).PresenceCode()).wantText("@torch.no.counts")
 	})
 }
 
@@ -114,7 +114,7 @@ func TestRekey_ResetLinksGiveHelperNoSecondSignature(t *testing.T) {
 	runInCircle(t, 3, func(t *testing.T, w *testEnv) {
 		bert := w.logIn("bert", w.mill)
 		ada, carl := bert.helpResetPassword("ada"), bert.helpResetPassword("carl") // bert knows both passwords and visits both boxes
-		ada.moveTo(w.oak).open("/keepers/word").submitWithPassword("@torch.word.button", "code", w.oak.HandoverManager().PresenceCode()).wantText("@torch.waits.wordless")
+		ada.moveTo(w.oak).open("/keepers/word").submitWithPassword("@torch.word.button", "code", handoverManagerOf(w.oak).PresenceCode()).wantText("@torch.waits.wordless")
 		carl.moveTo(w.hill).post("/keepers/matter", "which", w.pendingTransferID(w.oak), "password", carl.password).wantText("@torch.no.not-asked")
 		ada.post("/keepers/hand", "box", string(w.oak.ID()), "taker", "zoe", "password", ada.password).wantText("@torch.no.word")
 		bert.open("/keepers/hand").submitWithPassword("@torch.hand", "taker", "carl").wantText("carl can’t confirm because their password was reset")
@@ -167,18 +167,18 @@ func TestPresenceCode_ShownOnScreen(t *testing.T) {
 	runInCircle(t, 3, func(t *testing.T, w *testEnv) {
 		bert := w.logIn("bert", w.mill)
 		bert.helpResetPassword("ada")
-		code := w.oak.HandoverManager().PresenceCode()
+		code := handoverManagerOf(w.oak).PresenceCode()
 		w.oak.Stop()
 		w.screen = &fakeScreen{}
 		w.oak.Start()
 		time.Sleep(30 * time.Second)
 		before := slices.Clone(w.screen.last.Load().Pix)
-		if got := w.oak.HandoverManager().PresenceCode(); got != code || len(code) != 8 {
+		if got := handoverManagerOf(w.oak).PresenceCode(); got != code || len(code) != 8 {
 			t.Errorf("got %q, and %q after a restart", code, got)
 		}
 		bert.helpResetPassword("ada")
 		time.Sleep(time.Second)
-		if w.oak.HandoverManager().CheckPresenceCode(code) || slices.Equal(before, w.screen.last.Load().Pix) {
+		if handoverManagerOf(w.oak).CheckPresenceCode(code) || slices.Equal(before, w.screen.last.Load().Pix) {
 			t.Error("the code or the screen is that of the last password")
 		}
 	})

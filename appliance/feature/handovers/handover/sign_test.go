@@ -59,7 +59,7 @@ func TestHandover_TransfersBoxToNewKeeper(t *testing.T) {
 		// A keeper with two boxes counts as one signer.
 		zoe.open("/keepers/hand").submitWithPassword("@torch.hand", "taker", "bert")
 		bert.open("/").clickLink("Review").submitWithPassword("@torch.yes.take")
-		if s, err := w.oak.HandoverManager().State(); err != nil || len(s.Keepers) != 1 || len(s.Keepers[0].Boxes) != 2 {
+		if s, err := handoverManagerOf(w.oak).State(); err != nil || len(s.Keepers) != 1 || len(s.Keepers[0].Boxes) != 2 {
 			t.Errorf("got %+v, %v", s.Keepers, err)
 		}
 	})

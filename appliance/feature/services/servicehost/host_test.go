@@ -52,7 +52,7 @@ type testEnv struct {
 
 func withService(t *testing.T, houses int, fn func(*testing.T, *testEnv)) {
 	synctest.Test(t, func(t *testing.T) {
-		e := &testEnv{Env: appliancetest.New(t, appliancetest.Config{EnableWebUI: true, NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})}
+		e := &testEnv{Env: newSimulation(t, appliancetest.Config{EnableWebUI: true, NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})}
 		e.oakMachine = e.Net.AddMachine()
 		e.oak = e.StartBox("oak", "Oak Street", e.oakMachine)
 		e.oak.CreateCircle("Henhouse", "ada")
@@ -62,7 +62,7 @@ func withService(t *testing.T, houses int, fn func(*testing.T, *testEnv)) {
 		e.WaitUntil("format level 3", 10*time.Minute, func() bool { return e.oak.RaftNode().CircleFormatLevel() >= 3 })
 		ada, err := e.oak.Circle().Account("ada")
 		e.must(err)
-		s, err := e.oak.Services().Create(t.Context(), ada.ID, "notes", service.Change{})
+		s, err := servicesOf(e.oak).Create(t.Context(), ada.ID, "notes", service.Change{})
 		e.must(err)
 		e.mill, e.ada, e.service = e.Boxes()[1], ada.ID, s.ID
 		e.setAudience(circlestate.AudiencePublic)
@@ -74,7 +74,7 @@ func withService(t *testing.T, houses int, fn func(*testing.T, *testEnv)) {
 func (e *testEnv) must(err error) { e.T.Helper(); testkit.Must(e.T, err) }
 
 func (e *testEnv) setAudience(a circlestate.SiteAudience) {
-	e.must(e.oak.Sites().WithServices().SetAudience(e.T.Context(), e.ada, "notes", a))
+	e.must(sitesOf(e.oak).WithServices().SetAudience(e.T.Context(), e.ada, "notes", a))
 	time.Sleep(2 * time.Second)
 }
 
@@ -85,7 +85,7 @@ func (e *testEnv) dial(at *appliancetest.Box, pinned ident.BoxID, name, token st
 // startRunner connects a runner that never stops its program, so that only the box keeps visitors
 // away from it.
 func (e *testEnv) startRunner(at *appliancetest.Box) (id, token string) {
-	runner, token, err := at.Services().AddRunner(e.T.Context(), e.ada, "notes", at.Name)
+	runner, token, err := servicesOf(at).AddRunner(e.T.Context(), e.ada, "notes", at.Name)
 	e.must(err)
 	conn, err := e.dial(at, at.ID(), "notes", token)
 	e.must(err)
@@ -236,7 +236,7 @@ func (e *testEnv) checkWebSocket(br *appliancetest.Browser) {
 // visitOwnHostName sends the request of a web client on another site to the service's host name.
 func visitOwnHostName(box *appliancetest.Box) *httptest.ResponseRecorder {
 	gate := access.New(access.Config{
-		Sites: box.Sites().WithServices(), SiteServer: box.ServiceHost().WrapSiteServer(nil), TicketIssuer: box.Authenticator(),
+		Sites: sitesOf(box).WithServices(), SiteServer: serviceHostOf(box), TicketIssuer: box.Authenticator(),
 		IsCircleHost: func(string) bool { return false }, SiteForHost: func(string) (string, bool) { return "notes", true },
 	})
 	w, r := httptest.NewRecorder(), httptest.NewRequest("POST", "https://notes.hens.example//a", nil)
@@ -260,7 +260,7 @@ func TestHost_MovesServiceBetweenThreeHouses(t *testing.T) {
 		hill := e.Boxes()[2]
 		move := func(want error) {
 			t.Helper()
-			if err := hill.ServiceHost().Move(t.Context(), e.service); !errors.Is(err, want) {
+			if err := serviceHostOf(hill).Move(t.Context(), e.service); !errors.Is(err, want) {
 				t.Fatalf("Move: %v, want %v", err, want)
 			}
 			time.Sleep(time.Second)
@@ -312,7 +312,7 @@ func TestHost_AuthenticatesRunners(t *testing.T) {
 		expect(e.oak, "other", token, tunnel.ErrRefused)
 		expect(e.oak, "notes", token[1:], tunnel.ErrRefused)
 		e.expectRunner(e.oak, "oak")
-		e.must(e.oak.Services().RevokeRunner(t.Context(), e.ada, "notes", id))
+		e.must(servicesOf(e.oak).RevokeRunner(t.Context(), e.ada, "notes", id))
 		time.Sleep(lease.RenewInterval)
 		e.expectNoRunnerToken(e.oak)
 		expect(e.oak, "notes", token, tunnel.ErrRefused)
@@ -321,7 +321,7 @@ func TestHost_AuthenticatesRunners(t *testing.T) {
 
 func (e *testEnv) expectDownFault(want bool) {
 	e.T.Helper()
-	report, err := e.mill.StatusMonitor().FreshReport(e.T.Context())
+	report, err := e.mill.Core().Status.FreshReport(e.T.Context())
 	e.must(err)
 	if slices.ContainsFunc(report.Faults, func(f status.Fault) bool { return f.Code == status.CodeServiceDown }) != want {
 		e.T.Errorf("faults = %v, want service-down: %v", report.Faults, want)
@@ -330,7 +330,7 @@ func (e *testEnv) expectDownFault(want bool) {
 
 func TestHost_WaitsForPublicNameAndReportsClosedPort(t *testing.T) {
 	withService(t, 2, func(t *testing.T, e *testEnv) {
-		browser, vault := e.mill.LoggedInBrowser("ada"), e.oak.Gateway().Vault
+		browser, vault := e.mill.LoggedInBrowser("ada"), e.oak.Core().Gateway.Vault
 		expectStatus := func(want string) {
 			t.Helper()
 			time.Sleep(lease.RenewInterval)

@@ -106,7 +106,7 @@ func TestHosted_ConsentEndsWithANewKeeper(t *testing.T) {
 		e.write(e.oak, "post", "under Ada")
 		e.oak.AddAccount("zoe")
 		e.oak.LoggedInBrowser("zoe")
-		zoe, handover := testkit.Value(e.oak.Circle().Account("zoe")).ID, e.oak.HandoverManager()
+		zoe, handover := testkit.Value(e.oak.Circle().Account("zoe")).ID, handoverManagerOf(e.oak)
 		testkit.Value(handover.OfferBox(t.Context(), e.ada, e.oak.ID(), zoe, appliancetest.PasswordFor("ada")))
 		testkit.Value(handover.Sign(t.Context(), zoe, testkit.Value(handover.State()).PendingTransfers[0].ID, appliancetest.PasswordFor("zoe")))
 		e.await(e.oak, hosting.StateNotAllowed, "")
@@ -129,7 +129,7 @@ func TestHosted_SavesNothingWithoutTheLease(t *testing.T) {
 		e.write(e.oak, "post", "too late")
 		taken := raftnode.ObjectWrite{Put: &catalog.Object{Name: catalog.LeaseName, ETag: "another.run"}}
 		testkit.Value(e.oak.RaftNode().Space(e.service).WriteObjects(t.Context(), "", taken))
-		e.must(e.oak.ProgramHost().Withdraw(e.service)) // saves before a renewal notices the loss
+		e.must(programHostOf(e.oak).Withdraw(e.service)) // saves before a renewal notices the loss
 		time.Sleep(10 * time.Second)
 		if n := len(e.history(e.oak)); n != before {
 			t.Errorf("the history has grown from %d to %d snapshots", before, n)
@@ -182,10 +182,10 @@ func TestHosted_KeepsTheLeaseWhileTheQuotaIsFull(t *testing.T) {
 		e.program.isCrashing.Store(false)
 		e.await(e.mill, hosting.StateRunning, "")
 
-		e.must(e.mill.ProgramHost().Withdraw(e.service))
+		e.must(programHostOf(e.mill).Withdraw(e.service))
 		wantStandby("a withdrawal", time.Minute)
 		e.consent(e.mill)
-		e.must(e.mill.ProgramHost().Withdraw(e.service))
+		e.must(programHostOf(e.mill).Withdraw(e.service))
 		if wantStandby("a second withdrawal", hosting.MaxUnsavedTime); !e.hasFault(e.oak, status.CodeServiceUnsaved) {
 			t.Error("the unsaved changes are not reported")
 		}
@@ -208,11 +208,11 @@ func TestHosted_SavesAHungProgramAndARemovedService(t *testing.T) {
 
 		e.expect(e.oak, "last", "words")
 		e.write(e.oak, "post", "just before the removal")
-		e.must(e.oak.Services().Remove(t.Context(), e.ada, "notes"))
+		e.must(servicesOf(e.oak).Remove(t.Context(), e.ada, "notes"))
 		if time.Sleep(time.Minute); e.runtime(e.oak).Running() != 0 {
 			t.Error("a removed service runs")
 		}
-		e.must(e.oak.Services().Restore(t.Context(), e.ada, "notes"))
+		e.must(servicesOf(e.oak).Restore(t.Context(), e.ada, "notes"))
 		e.await(e.oak, hosting.StateRunning, "")
 		e.expect(e.oak, "post", "just before the removal")
 	})
@@ -237,7 +237,7 @@ func TestHosted_StartsNoOutdatedImageAndLimitsCommands(t *testing.T) {
 		var commands sync.WaitGroup
 		for range hosting.MaxCommands + 1 {
 			commands.Go(func() {
-				if out, _ := e.oak.ProgramHost().Exec(t.Context(), e.service, []string{"ls"}); strings.Contains(out.String(), "too many") {
+				if out, _ := programHostOf(e.oak).Exec(t.Context(), e.service, []string{"ls"}); strings.Contains(out.String(), "too many") {
 					refused.Add(1)
 				}
 			})
@@ -251,7 +251,7 @@ func TestHosted_StartsNoOutdatedImageAndLimitsCommands(t *testing.T) {
 func TestHosted_IsDownAfterTheLastWithdrawal(t *testing.T) {
 	withHostedService(t, 2, func(t *testing.T, e hostedEnv) {
 		e.consent(e.oak)
-		e.must(e.oak.ProgramHost().Withdraw(e.service))
+		e.must(programHostOf(e.oak).Withdraw(e.service))
 		if time.Sleep(time.Minute); !e.hasFault(e.mill, status.CodeServiceDown) {
 			t.Error("the program is not reported as down")
 		}

@@ -14,6 +14,8 @@ import (
 
 	"redhen/appliance"
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/core"
+	"redhen/appliance/feature/services"
 	"redhen/appliance/feature/services/hosting"
 	"redhen/appliance/feature/services/hosting/hostingtest"
 	"redhen/appliance/feature/services/image"
@@ -42,9 +44,11 @@ func withHostedService(t *testing.T, houses int, fn func(*testing.T, hostedEnv))
 	}
 	machines[names[houses-1]].Architecture = "arm64"
 	synctest.Test(t, func(t *testing.T) {
-		e := hostedEnv{&testEnv{Env: appliancetest.New(t, appliancetest.Config{
+		e := hostedEnv{&testEnv{Env: newSimulation(t, appliancetest.Config{
 			EnableWebUI: true, NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond},
-			ModifyConfig: func(b *appliancetest.Box, cfg *appliance.Config) { cfg.HostingMachine = machines[b.Name] },
+			Features: func(b *appliancetest.Box) core.FeatureList {
+				return appliance.Features(appliance.Options{Services: services.Options{Machine: machines[b.Name]}})
+			},
 		})}, machines, program}
 		e.oak = e.StartBox("oak", "Oak Street", e.Net.AddMachine())
 		e.oak.CreateCircle("Henhouse", "ada")
@@ -54,7 +58,7 @@ func withHostedService(t *testing.T, houses int, fn func(*testing.T, hostedEnv))
 		e.WaitSettled()
 		ada, err := e.oak.Circle().Account("ada")
 		e.must(err)
-		s, err := e.oak.Services().Create(t.Context(), ada.ID, "notes", service.Change{Audience: service.AudiencePublic})
+		s, err := servicesOf(e.oak).Create(t.Context(), ada.ID, "notes", service.Change{Audience: service.AudiencePublic})
 		e.must(err)
 		e.mill, e.ada, e.service = e.Boxes()[1], ada.ID, s.ID
 		e.WaitForReplication(houses, 5*time.Minute)
@@ -81,14 +85,14 @@ func (e hostedEnv) importImage(argument string) (digest string) {
 
 func (e hostedEnv) change(change func(*circlestate.Program)) {
 	e.T.Helper()
-	e.must(e.oak.Services().SetProgram(e.T.Context(), e.ada, "notes", func(p *circlestate.Program) error { change(p); return nil }, nil))
+	e.must(servicesOf(e.oak).SetProgram(e.T.Context(), e.ada, "notes", func(p *circlestate.Program) error { change(p); return nil }, nil))
 	time.Sleep(2 * time.Second)
 }
 
 func (e hostedEnv) tryConsent(at *appliancetest.Box) error {
-	s, err := at.Services().ByName("notes")
+	s, err := servicesOf(at).ByName("notes")
 	e.must(err)
-	return at.ProgramHost().Consent(s)
+	return programHostOf(at).Consent(s)
 }
 
 // consent lets the program run on the first of the boxes, and makes the others standbys.
@@ -101,7 +105,7 @@ func (e hostedEnv) consent(boxes ...*appliancetest.Box) {
 }
 
 func (e hostedEnv) status(at *appliancetest.Box) hosting.BoxStatus {
-	s, err := at.ProgramHost().LocalStatus(e.service)
+	s, err := programHostOf(at).LocalStatus(e.service)
 	e.must(err)
 	return s
 }
@@ -162,7 +166,7 @@ func (e hostedEnv) runtime(at *appliancetest.Box) *hostingtest.Runtime {
 }
 
 func (e hostedEnv) hasFault(at *appliancetest.Box, code status.FaultCode) bool {
-	report, err := at.StatusMonitor().FreshReport(e.T.Context())
+	report, err := at.Core().Status.FreshReport(e.T.Context())
 	e.must(err)
 	return slices.ContainsFunc(report.Faults, func(f status.Fault) bool { return f.Code == code })
 }
@@ -194,11 +198,11 @@ func TestHosted_OutlivesTheInstallersHouseAndAccount(t *testing.T) {
 		for _, want := range []string{"[/notes first]", " KEY=s3cret-notes", "LANG=C", "AWS_ENDPOINT_URL=http://240.0.0.1:9000"} {
 			e.expect(e.mill, "", want)
 		}
-		out, err := e.mill.ProgramHost().Exec(t.Context(), e.service, []string{"echo", "a b"})
+		out, err := programHostOf(e.mill).Exec(t.Context(), e.service, []string{"echo", "a b"})
 		if err != nil || out.String() != "echo|a b\n" || out.ExitCode != 1 || out.Box != e.oak.ID() {
 			t.Errorf("the command gave %+v, %v", out, err)
 		}
-		if logs := e.mill.ProgramHost().Log(t.Context(), e.service); len(logs) != 1 || !strings.Contains(logs[0].String(), "started with [/notes first]") {
+		if logs := programHostOf(e.mill).Log(t.Context(), e.service); len(logs) != 1 || !strings.Contains(logs[0].String(), "started with [/notes first]") {
 			t.Errorf("the logs are %q", logs)
 		}
 		time.Sleep(time.Minute)
@@ -267,7 +271,7 @@ func TestHosted_FollowsTheRecord(t *testing.T) {
 		}
 
 		e.write(e.oak, "post", "just before the withdrawal")
-		e.must(e.mill.ProgramHost().Withdraw(e.service))
+		e.must(programHostOf(e.mill).Withdraw(e.service))
 		e.await(e.oak, hosting.StateRunning, "")
 		e.expect(e.mill, "post", "just before the withdrawal")
 		if disks, _ := e.runtime(e.mill).Disks(); len(disks) != 0 || e.runtime(e.mill).Running() != 0 || e.status(e.mill).State != hosting.StateDeclined {
@@ -276,7 +280,7 @@ func TestHosted_FollowsTheRecord(t *testing.T) {
 
 		e.change(func(p *circlestate.Program) { p.IsStopped = true })
 		e.await(e.oak, hosting.StateStopped, "")
-		if _, err := e.oak.ProgramHost().Exec(t.Context(), e.service, []string{"ls"}); !errors.Is(err, hosting.ErrNotRunning) || e.hasFault(e.oak, status.CodeServiceDown) {
+		if _, err := programHostOf(e.oak).Exec(t.Context(), e.service, []string{"ls"}); !errors.Is(err, hosting.ErrNotRunning) || e.hasFault(e.oak, status.CodeServiceDown) {
 			t.Errorf("a stopped service is reported as down, or runs a command: %v", err)
 		}
 	})

@@ -29,7 +29,7 @@ func TestHosted_GetsANewS3KeyAfterATheft(t *testing.T) {
 		e.expect(e.oak, "post", "kept")
 		_, env := e.request(e.oak, "GET", "", "")
 		keyID := regexp.MustCompile(`AWS_ACCESS_KEY_ID=(\w+)`).FindStringSubmatch(env)[1]
-		run, err := e.mill.Buckets().LookupRun(t.Context(), []string{"notes"}, keyID, raftnode.LocalRead)
+		run, err := bucketsOf(e.mill).LookupRun(t.Context(), []string{"notes"}, keyID, raftnode.LocalRead)
 		if err != nil || run.Key.IsExposed || run.Key.Secret != secret() || run.Key.Secret == before {
 			t.Errorf("the run has the key %+v: %v", run.Key, err)
 		}

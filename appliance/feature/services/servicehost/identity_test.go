@@ -75,7 +75,7 @@ func TestHost_TellsProgramWhoVisits(t *testing.T) {
 	withService(t, 2, func(t *testing.T, e *testEnv) {
 		const name = `Zoë "<b>", 李; a=%0d`
 		zoe := e.addUser("zoe", name)
-		e.must(e.oak.Services().AddManager(t.Context(), e.ada, "notes", zoe))
+		e.must(servicesOf(e.oak).AddManager(t.Context(), e.ada, "notes", zoe))
 		e.startRunner(e.oak)
 		for _, box := range e.Boxes() {
 			if got := e.headersAtProgram(box.NewBrowser().Transport(), appliancetest.BrowserOrigin+"/~notes/headers", "X-Forwarded-Redhen-Visitor", "forged"); got["Remote-User"] != nil {
@@ -131,7 +131,7 @@ func (e *testEnv) openStreams(login string) (ended chan error) {
 
 func TestHost_EndsStreamsWhenAccessEnds(t *testing.T) {
 	withService(t, 2, func(t *testing.T, e *testEnv) {
-		ctx, services, ben := t.Context(), e.oak.Services(), e.addUser("ben", "Ben")
+		ctx, services, ben := t.Context(), servicesOf(e.oak), e.addUser("ben", "Ben")
 		e.addUser("cleo", "Cleo")
 		e.must(services.AddManager(ctx, e.ada, "notes", ben))
 		e.startRunner(e.oak)
@@ -172,11 +172,11 @@ func TestHost_EndsStreamsWhenAccessEnds(t *testing.T) {
 func TestHost_AllowsPasskeysOnlyOutsideCircleNames(t *testing.T) {
 	withService(t, 2, func(t *testing.T, e *testEnv) {
 		for _, domain := range []string{"vault.example.org", "vault.former.example"} {
-			e.must(e.oak.Sites().WithServices().AddDomain(t.Context(), e.ada, "notes", domain))
+			e.must(sitesOf(e.oak).WithServices().AddDomain(t.Context(), e.ada, "notes", domain))
 		}
 		e.startRunner(e.oak)
 		gate := access.New(access.Config{
-			Sites: e.oak.Sites().WithServices(), SiteServer: e.oak.ServiceHost().WrapSiteServer(nil), TicketIssuer: e.oak.Authenticator(),
+			Sites: sitesOf(e.oak).WithServices(), SiteServer: serviceHostOf(e.oak), TicketIssuer: e.oak.Authenticator(),
 			IsCircleHost: func(host string) bool { return host == "box.example.org" }, SiteForHost: func(string) (string, bool) { return "notes", true },
 			IsOutsideCircleNames: func(host string) bool { return strings.HasSuffix(host, ".org") },
 		})

@@ -32,24 +32,6 @@ const (
 	accessCheckInterval = 2 * time.Second
 )
 
-// WrapSiteServer returns a server that proxies the visitors of services, and passes those of other
-// sites to next. The path of a service's request must be relative to the root of the service.
-func (h *Host) WrapSiteServer(next site.Server) site.Server { return siteServer{h, next} }
-
-type siteServer struct {
-	host *Host
-	next site.Server
-}
-
-// ServeSite implements [site.Server].
-func (s siteServer) ServeSite(w http.ResponseWriter, r *http.Request, v site.Visit) {
-	if v.Site.IsService {
-		s.host.serveVisitor(w, r, v)
-	} else {
-		s.next.ServeSite(w, r, v)
-	}
-}
-
 // localProgram returns the transport to the program if it runs at this box, and otherwise nil.
 func (h *Host) localProgram(id ident.ShardID) http.RoundTripper {
 	for _, runner := range h.localRunners(id) {
@@ -60,7 +42,9 @@ func (h *Host) localProgram(id ident.ShardID) http.RoundTripper {
 	return nil
 }
 
-func (h *Host) serveVisitor(w http.ResponseWriter, r *http.Request, v site.Visit) {
+// ServeSite implements [site.Server]. It proxies a visitor of a service. The path of the request must
+// be relative to the root of the service.
+func (h *Host) ServeSite(w http.ResponseWriter, r *http.Request, v site.Visit) {
 	user, err := h.identify(v)
 	if err != nil {
 		writeUnavailable(w, r)

@@ -31,14 +31,14 @@ func TestHost_LinksOfARunWorkAtEveryHouseUntilItEnds(t *testing.T) {
 			t.Errorf("got %q", got)
 		}
 
-		e.must(e.oak.ServiceHost().Move(t.Context(), e.service))
+		e.must(serviceHostOf(e.oak).Move(t.Context(), e.service))
 		time.Sleep(3 * time.Second)
 		second := e.runKey.Load()
 		e.sendS3(hill, first, "PUT", "old").WantStatus(http.StatusForbidden)
 		e.sendS3(hill, first, "GET", "").WantStatus(http.StatusForbidden)
 		e.sendS3(hill, second, "GET", "").WantStatus(http.StatusOK)
 
-		e.must(hill.Services().RevokeRunner(t.Context(), e.ada, "notes", standby))
+		e.must(servicesOf(hill).RevokeRunner(t.Context(), e.ada, "notes", standby))
 		e.sendS3(hill, second, "PUT", "stolen").WantStatus(http.StatusForbidden)
 	})
 }

@@ -51,12 +51,12 @@ func TestActivity_ReportsNewReadersAndWithdrawalsOfPhotos(t *testing.T) {
 		setMember := func(login string, permission circlestate.Permission) {
 			time.Sleep(time.Minute)
 			member := circlestate.SpaceMember{Account: ident.AccountID(e.id(login)), Permission: permission}
-			testkit.Must(e.t, e.Albums().SetMemberPermission(ctx, bertID, a.SpaceName, member))
+			testkit.Must(e.t, albumsOf(e).SetMemberPermission(ctx, bertID, a.SpaceName, member))
 		}
 		setMember("carl", circlestate.PermissionAdd)
 		for user, photo := range map[ident.AccountID]string{bertID: "/a.jpg", carlID: "/b.jpg"} {
 			source := album.SourceFile{FS: testkit.Value(e.OpenUserSpace(ctx, "ada")), Path: photo}
-			testkit.Value(e.Albums().AddOthersPhotos(ctx, user, a.SpaceName, []album.SourceFile{source}, func(album.SourceFile, string) {}))
+			testkit.Value(albumsOf(e).AddOthersPhotos(ctx, user, a.SpaceName, []album.SourceFile{source}, func(album.SourceFile, string) {}))
 		}
 		e.dav("carl", "PUT", "/dav/Surprise/carls.jpg", string(testPhoto(8))).WantStatus(http.StatusCreated)
 		e.activityOf("ada").WantNo(toAda)
@@ -73,7 +73,7 @@ func TestActivity_ReportsNewReadersAndWithdrawalsOfPhotos(t *testing.T) {
 		e.activityOf("carl").WantText(linkToCarl)
 
 		withdraw := func(path string) {
-			file := testkit.Value(e.Albums().FS(a, bertID).Stat(ctx, path))
+			file := testkit.Value(albumsOf(e).FS(a, bertID).Stat(ctx, path))
 			e.ada.PostForm("/albums/yours", "album", a.ID.String(), "pick", file.NodeID.String()).WantText("@yours.removed")
 		}
 		withdraw("/a.jpg")

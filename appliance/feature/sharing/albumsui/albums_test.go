@@ -31,11 +31,11 @@ func TestAlbum_SurvivesLossOfCreatorsHouse(t *testing.T) {
 		ada.PostForm("/photo/ada/a.jpg", "what", "like", "on", "yes")
 		ada.Get("/print/ada/a.jpg")
 		ada.Get("/albums/show?photos&pick=/a.jpg").WantHTML("@show.who", "Keepers can read", `value="add" selected`)
-		made := ada.PhotoLibrary().GeneratedThumbnailCount()
+		made := photoLibraryOf(ada).GeneratedThumbnailCount()
 		name := ada.shareAlbum("Wedding <b>", []string{"/a.jpg", "/b.jpg"}, bert)
 		photo, grid := "/photo/"+name+"/a.jpg", "/albums/"+name
-		if res := ada.Get("/print/" + name + "/a.jpg"); res.StatusCode != http.StatusOK || ada.PhotoLibrary().GeneratedThumbnailCount() != made {
-			t.Errorf("the print in the album: %d, and made anew: %v", res.StatusCode, ada.PhotoLibrary().GeneratedThumbnailCount() != made)
+		if res := ada.Get("/print/" + name + "/a.jpg"); res.StatusCode != http.StatusOK || photoLibraryOf(ada).GeneratedThumbnailCount() != made {
+			t.Errorf("the print in the album: %d, and made anew: %v", res.StatusCode, photoLibraryOf(ada).GeneratedThumbnailCount() != made)
 		}
 		if took := bert.pollUntilContains("/live/home/things", "Wedding &lt;b&gt;") + bert.pollUntilContains("/live"+grid, "2 photos"); took > 2*time.Second {
 			t.Errorf("Bert sees it after %v", took)
@@ -239,8 +239,8 @@ func TestAlbum_CreatedFromFolderOrImport(t *testing.T) {
 			ada.PostForm("/albums/brought", "title", "Rome", "title", "Taxes").WantHTML("@albums.brought.done|n=2")
 		}
 		acc, _ := ada.Circle().Account("ada")
-		list, _ := ada.Albums().ListForUser(acc.ID)
-		rome, _ := ada.Albums().FindByFolderName(acc.ID, "Rome")
+		list, _ := albumsOf(ada).ListForUser(acc.ID)
+		rome, _ := albumsOf(ada).FindByFolderName(acc.ID, "Rome")
 		if len(list) != 3 {
 			t.Fatalf("her albums: %v", list)
 		}

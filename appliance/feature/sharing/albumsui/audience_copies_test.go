@@ -24,7 +24,7 @@ func (e *sheetEnv) ownFiles(login string) *space.FS {
 // addAsBert lets Bert add another user's photo to an album.
 func (e *sheetEnv) addAsBert(a album.Album, owner, path string) error {
 	files := []album.SourceFile{{FS: e.ownFiles(owner), Path: path}}
-	_, err := e.Albums().AddOthersPhotos(e.t.Context(), ident.AccountID(e.id("bert")), a.SpaceName, files, func(album.SourceFile, string) {})
+	_, err := albumsOf(e).AddOthersPhotos(e.t.Context(), ident.AccountID(e.id("bert")), a.SpaceName, files, func(album.SourceFile, string) {})
 	return err
 }
 
@@ -36,8 +36,8 @@ func TestAudience_AsksBeforeCopiesLeaveASharedFolder(t *testing.T) {
 		// A copy in an ordinary shared folder follows hiding, but not deletion.
 		ada, bert := ident.AccountID(e.id("ada")), circlestate.SpaceMember{Account: ident.AccountID(e.id("bert")), Permission: circlestate.PermissionView}
 		options := album.CreateOptions{Title: "Recipes", IsSharedFolder: true, Members: []circlestate.SpaceMember{bert}}
-		folder := testkit.Value(e.Albums().CreateAlbum(e.t.Context(), ada, options))
-		testkit.Value(album.CopyFiles(e.t.Context(), e.Albums().FS(folder, ada), "/", e.ownFiles("ada"), "/a.jpg"))
+		folder := testkit.Value(albumsOf(e).CreateAlbum(e.t.Context(), ada, options))
+		testkit.Value(album.CopyFiles(e.t.Context(), albumsOf(e).FS(folder, ada), "/", e.ownFiles("ada"), "/a.jpg"))
 		e.ada.Get("/photo/ada/a.jpg").Submit("@photos.hidden.add").WantText("@audience.lost|names=" + bertsName)
 		e.ada.Get("/photo/ada/a.jpg").Submit("@files.remove").WantText("@photos.removed.one")
 	})
@@ -46,7 +46,7 @@ func TestAudience_AsksBeforeCopiesLeaveASharedFolder(t *testing.T) {
 func TestOriginalsInUse_IncludesOtherPeoplesAlbums(t *testing.T) {
 	runWithSheet(t, func(e *sheetEnv) {
 		testkit.Must(e.t, e.addAsBert(e.bertsAlbum(), "ada", "/a.jpg"))
-		inUse := testkit.Value(e.Albums().OriginalsInUse(e.t.Context(), ident.AccountID(e.id("ada"))))
+		inUse := testkit.Value(albumsOf(e).OriginalsInUse(e.t.Context(), ident.AccountID(e.id("ada"))))
 		if photo := testkit.Value(e.ownFiles("ada").Stat(e.t.Context(), "/a.jpg")); len(inUse) != 1 || !inUse[photo.NodeID] {
 			t.Errorf("the originals in use are %v, want only %v", inUse, photo.NodeID)
 		}
@@ -59,7 +59,7 @@ func TestAlbum_ChargesWhoeverAddsAnotherPersonsPhoto(t *testing.T) {
 		ctx, keeper := e.t.Context(), ident.AccountID(e.id("ada"))
 		bert, carl := ident.AccountID(e.id("bert")), ident.AccountID(e.id("carl"))
 		members := []circlestate.SpaceMember{{Account: bert, Permission: circlestate.PermissionAdd}, {Account: carl, Permission: circlestate.PermissionAdd}}
-		a := testkit.Value(e.Albums().CreateAlbum(ctx, keeper, album.CreateOptions{Title: "Trip", Members: members}))
+		a := testkit.Value(albumsOf(e).CreateAlbum(ctx, keeper, album.CreateOptions{Title: "Trip", Members: members}))
 		e.MustWrite("carl", "/1.mp4", bytes.Repeat([]byte("1"), size))
 		e.MustWrite("carl", "/2.mp4", bytes.Repeat([]byte("2"), size))
 		testkit.Must(e.t, e.Circle().UpdateBoxSettings(ctx, keeper, func(s *circlestate.BoxSettings) {
@@ -80,9 +80,9 @@ func TestAlbum_ChargesWhoeverAddsAnotherPersonsPhoto(t *testing.T) {
 		if refusal, ok := errors.AsType[*space.OwnerQuotaError](e.addAsBert(a, "carl", "/2.mp4")); !ok || refusal.QuotaBytes != size+size/2 {
 			e.t.Errorf("the second video: got %v, want Bert's limit", refusal)
 		}
-		testkit.Value(e.Albums().FS(a, carl).Put(ctx, "/1.mp4", bytes.NewReader([]byte("cut")), space.PutOptions{}))
+		testkit.Value(albumsOf(e).FS(a, carl).Put(ctx, "/1.mp4", bytes.NewReader([]byte("cut")), space.PutOptions{}))
 		wantCharged(3)
-		testkit.Must(e.t, e.Albums().WithdrawPhotos(ctx, carl, a.ID, func(space.Info) bool { return true }))
+		testkit.Must(e.t, albumsOf(e).WithdrawPhotos(ctx, carl, a.ID, func(space.Info) bool { return true }))
 		wantCharged(3)
 	})
 }
@@ -91,9 +91,9 @@ func TestAudience_AsksBeforeCopiesLeaveAFormerAlbum(t *testing.T) {
 	runWithSheet(t, func(e *sheetEnv) {
 		ctx, ada, bert := e.t.Context(), ident.AccountID(e.id("ada")), ident.AccountID(e.id("bert"))
 		member := circlestate.SpaceMember{Account: ada, Permission: circlestate.PermissionAdd}
-		a := testkit.Value(e.Albums().CreateAlbum(ctx, bert, album.CreateOptions{Title: "Surprise", Members: []circlestate.SpaceMember{member}}))
-		testkit.Value(album.CopyFiles(ctx, e.Albums().FS(a, ada), "/", e.ownFiles("ada"), "/a.jpg"))
-		testkit.Must(e.t, e.Albums().Leave(ctx, ada, a.SpaceName))
+		a := testkit.Value(albumsOf(e).CreateAlbum(ctx, bert, album.CreateOptions{Title: "Surprise", Members: []circlestate.SpaceMember{member}}))
+		testkit.Value(album.CopyFiles(ctx, albumsOf(e).FS(a, ada), "/", e.ownFiles("ada"), "/a.jpg"))
+		testkit.Must(e.t, albumsOf(e).Leave(ctx, ada, a.SpaceName))
 		time.Sleep(time.Minute)
 
 		e.ada.Get("/photo/ada/a.jpg").Submit("@files.remove").WantText("@audience.lost|names=" + bertsName).WantNo("Surprise")
@@ -107,8 +107,8 @@ func TestAlbumList_CoverAddressEndsWithThePhoto(t *testing.T) {
 	runWithSheet(t, func(e *sheetEnv) {
 		ctx, ada := e.t.Context(), ident.AccountID(e.id("ada"))
 		member := circlestate.SpaceMember{Account: ident.AccountID(e.id("bert")), Permission: circlestate.PermissionView}
-		a := testkit.Value(e.Albums().CreateAlbum(ctx, ada, album.CreateOptions{Title: "Trip", Members: []circlestate.SpaceMember{member}}))
-		testkit.Value(album.CopyFiles(ctx, e.Albums().FS(a, ada), "/", e.ownFiles("ada"), "/a.jpg"))
+		a := testkit.Value(albumsOf(e).CreateAlbum(ctx, ada, album.CreateOptions{Title: "Trip", Members: []circlestate.SpaceMember{member}}))
+		testkit.Value(album.CopyFiles(ctx, albumsOf(e).FS(a, ada), "/", e.ownFiles("ada"), "/a.jpg"))
 		time.Sleep(time.Minute)
 		bert := e.LoggedInBrowser("bert")
 		cover := bert.Get("/albums").WantNo("a.jpg").Matches(`<img src="(/albums/[^"]+)"`)[0]
@@ -118,7 +118,7 @@ func TestAlbumList_CoverAddressEndsWithThePhoto(t *testing.T) {
 		e.LoggedInBrowser("carl").Get(cover).WantStatus(http.StatusNotFound).WantNo("a.jpg")
 		bert.Get("/albums/" + a.SpaceName + "/thumbnail/0").WantStatus(http.StatusNotFound)
 
-		testkit.Must(e.t, e.PhotoLibrary().SetVisibility(ctx, e.ownFiles("ada"), []string{"/a.jpg"}, photometa.Hidden))
+		testkit.Must(e.t, photoLibraryOf(e).SetVisibility(ctx, e.ownFiles("ada"), []string{"/a.jpg"}, photometa.Hidden))
 		time.Sleep(time.Minute)
 		bert.Get(cover).WantStatus(http.StatusNotFound).WantNo("a.jpg")
 	})

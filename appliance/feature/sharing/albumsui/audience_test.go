@@ -124,7 +124,7 @@ func TestAudience_PhotosNameReadersOfAlbumsAndFolders(t *testing.T) {
 func TestAudience_DuplicatesAskBeforeDeletingASharedCopy(t *testing.T) {
 	runWithSheet(t, func(e *sheetEnv) {
 		e.shareFamily()
-		testkit.Must(e.t, e.Albums().ShareLibrary(e.t.Context(), ident.AccountID(e.id("ada")), ident.AccountID(e.id("carl")), time.Time{}))
+		testkit.Must(e.t, albumsOf(e).ShareLibrary(e.t.Context(), ident.AccountID(e.id("ada")), ident.AccountID(e.id("carl")), time.Time{}))
 		e.MustWrite("ada", "/Family/Recipes/a.jpg", testPhoto(1))
 		e.MustWrite("ada", "/Taxes/a.jpg", testPhoto(1))
 		e.ada.Get("/photos")
@@ -156,7 +156,7 @@ func TestAudience_UploadNamesWhoSeesTheOldFile(t *testing.T) {
 
 func TestAudience_FolderRowsNameThePartner(t *testing.T) {
 	runWithSheet(t, func(e *sheetEnv) {
-		testkit.Must(e.t, e.Albums().ShareLibrary(e.t.Context(), ident.AccountID(e.id("ada")), ident.AccountID(e.id("bert")), time.Time{}))
+		testkit.Must(e.t, albumsOf(e).ShareLibrary(e.t.Context(), ident.AccountID(e.id("ada")), ident.AccountID(e.id("bert")), time.Time{}))
 		e.ada.PostForm("/files/ada?do=mkdir", "folder", "Trips")
 		e.ada.PostForm("/files/ada/Trips?do=mkdir", "folder", "Rome")
 		e.MustWrite("ada", "/Taxes/.nomedia", nil)
@@ -198,7 +198,7 @@ func TestAudience_InfoAndDuplicatesCoverIdenticalFiles(t *testing.T) {
 		e.ada.Get("/files/ada/a.jpg").WantNo("@album.with|names=" + bertAndFamily)
 
 		e.ada.Get("/photos/duplicates").WantText("shared.jpg Original", "copy.jpg Spare copy").WantNo("@twins.partner")
-		testkit.Must(e.t, e.Albums().ShareLibrary(e.t.Context(), ident.AccountID(e.id("ada")), ident.AccountID(e.id("carl")), time.Time{}))
+		testkit.Must(e.t, albumsOf(e).ShareLibrary(e.t.Context(), ident.AccountID(e.id("ada")), ident.AccountID(e.id("carl")), time.Time{}))
 		e.ada.Get("/photos/duplicates").WantText("@twins.partner")
 	})
 }

@@ -38,7 +38,7 @@ func (pr *pageRequest) loadFolderSharing(s *shareSubject) (err error) {
 	if s.Album != nil {
 		return nil
 	}
-	if !slices.ContainsFunc(s.items, func(info space.Info) bool { return !info.IsDir || !album.IsShareablePath(info.Path) }) {
+	if !slices.ContainsFunc(s.items, func(info space.Info) bool { return !info.IsDir || !space.IsShareablePath(info.Path) }) {
 		// A form that has promised a copy still makes one, although the last box was updated since.
 		s.IsSharedInPlace = pr.albums.CanShareFolders() && s.form.Get("copy") == ""
 		s.IsCopiedUntilUpdate = !s.IsSharedInPlace

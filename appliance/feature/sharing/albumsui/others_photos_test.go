@@ -17,7 +17,7 @@ import (
 // bertsAlbum creates an album of Bert that Carl can view.
 func (e *sheetEnv) bertsAlbum() album.Album {
 	carl := circlestate.SpaceMember{Account: ident.AccountID(e.id("carl")), Permission: circlestate.PermissionView}
-	a, err := e.Albums().CreateAlbum(e.t.Context(), ident.AccountID(e.id("bert")), album.CreateOptions{Title: "Surprise", Members: []circlestate.SpaceMember{carl}})
+	a, err := albumsOf(e).CreateAlbum(e.t.Context(), ident.AccountID(e.id("bert")), album.CreateOptions{Title: "Surprise", Members: []circlestate.SpaceMember{carl}})
 	testkit.Must(e.t, err)
 	return a
 }
@@ -39,7 +39,7 @@ func (e *sheetEnv) wantCarlSees(a album.Album, photos map[string]bool) {
 func TestAlbum_TakesAPartnersPhotos(t *testing.T) {
 	runWithSheet(t, func(e *sheetEnv) {
 		ada, bertID := ident.AccountID(e.id("ada")), ident.AccountID(e.id("bert"))
-		testkit.Must(e.t, e.Albums().ShareLibrary(e.t.Context(), ada, bertID, time.Time{}))
+		testkit.Must(e.t, albumsOf(e).ShareLibrary(e.t.Context(), ada, bertID, time.Time{}))
 		e.MustWrite("bert", "/own.jpg", testPhoto(7))
 		a, bert := e.bertsAlbum(), e.LoggedInBrowser("bert")
 		time.Sleep(time.Minute) // Ada's follower has now found nothing of hers in the album
@@ -57,7 +57,7 @@ func TestAlbum_TakesAPartnersPhotos(t *testing.T) {
 		yours.WantText("@yours.viewers|names=The person bert and The person carl", "a.jpg").WantNo("Surprise", "own.jpg")
 		e.ada.Get("/albums/" + a.SpaceName).WantStatus(http.StatusNotFound)
 
-		testkit.Must(e.t, e.Albums().EndLibraryShare(e.t.Context(), ada, bertID))
+		testkit.Must(e.t, albumsOf(e).EndLibraryShare(e.t.Context(), ada, bertID))
 		e.ada.Get("/files/ada/a.jpg").WantText("The person carl").WantNo("Surprise")
 		e.ada.PostForm("/files/ada/a.jpg?do=remove")
 		e.ada.PostForm("/photos/several", "what", "hide", "pick", "/b.jpg")
@@ -67,7 +67,7 @@ func TestAlbum_TakesAPartnersPhotos(t *testing.T) {
 
 		e.LoggedInBrowser("carl").PostForm("/albums/yours", "album", a.ID.String(), "all", "yes")
 		e.wantCarlSees(a, map[string]bool{"a.jpg": true})
-		withdrawn := testkit.Value(e.Albums().FS(a, bertID).Stat(e.t.Context(), "/c.jpg"))
+		withdrawn := testkit.Value(albumsOf(e).FS(a, bertID).Stat(e.t.Context(), "/c.jpg"))
 		e.ada.PostForm("/albums/yours", "album", a.ID.String(), "all", "yes").WantText("@yours.removed", "@yours.none")
 		e.wantCarlSees(a, map[string]bool{"own.jpg": true, "a.jpg": false, "c.jpg": false})
 		bert.Get("/removed/" + a.SpaceName).WantNo("c.jpg")

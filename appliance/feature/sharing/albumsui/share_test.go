@@ -36,7 +36,7 @@ const taxesCopySheet = "/share?pick=/Taxes&copy=yes"
 func runWithSheet(t *testing.T, fn func(*sheetEnv)) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(time.Date(2026, 6, 1, 12, 0, 0, 0, time.UTC))) // links need a plausible time
-		w := appliancetest.New(t, appliancetest.Config{EnableWebUI: true})
+		w := newSimulation(t, appliancetest.Config{EnableWebUI: true})
 		e := &sheetEnv{Box: w.StartBox("oak", "Oak Street", w.Net.AddMachine()), t: t}
 		e.CreateCircle("Henhouse", "ada")
 		w.WaitUntil("the level has risen", 10*time.Minute, func() bool { return e.RaftNode().CircleFormatLevel() >= circlestate.SelectionMinFormatLevel })
@@ -81,7 +81,7 @@ func (e *sheetEnv) link(url string, fields ...string) (pagetest.Response, string
 // wantAlbums checks the number of albums that a user sees, and returns them, newest first.
 func (e *sheetEnv) wantAlbums(login string, n int) []album.Album {
 	e.t.Helper()
-	list, err := e.Albums().ListForUser(ident.AccountID(e.id(login)))
+	list, err := albumsOf(e).ListForUser(ident.AccountID(e.id(login)))
 	if err != nil || len(list) != n {
 		e.t.Fatalf("%s has %d albums, want %d: %v, %v", login, len(list), n, list, err)
 	}
@@ -90,7 +90,7 @@ func (e *sheetEnv) wantAlbums(login string, n int) []album.Album {
 
 func (e *sheetEnv) wantFiles(a album.Album, want ...string) {
 	e.t.Helper()
-	fs, _ := e.Albums().UserFS(a.OwnerID, a.SpaceName)
+	fs, _ := albumsOf(e).UserFS(a.OwnerID, a.SpaceName)
 	list, err := fs.List(e.t.Context(), "/")
 	var got []string
 	for _, info := range list {

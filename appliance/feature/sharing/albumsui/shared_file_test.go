@@ -30,7 +30,7 @@ func (e *sheetEnv) wantReaders(path string, want int) {
 	testkit.Must(e.t, err)
 	file, err := fs.Stat(e.t.Context(), path)
 	testkit.Must(e.t, err)
-	grants, err := e.Albums().Audience().Load(e.t.Context(), fs)
+	grants, err := albumsOf(e).Audience().Load(e.t.Context(), fs)
 	testkit.Must(e.t, err)
 	if got := grants.Readers(file).Without(ada); len(got) != want {
 		e.t.Errorf("%s has the readers %+v, want %d", path, got, want)

@@ -34,7 +34,7 @@ import (
 // box that runs the full software. The boxes belong to Ada, Bert, Carl and Dora, in that order.
 func runInCircle(t *testing.T, houses int, fn func(*testing.T, *appliancetest.Env, []*testHouse)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
+		w := newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
 		var list []*testHouse
 		for i, keeper := range []string{"ada", "bert", "carl", "dora"}[:houses] {
 			b := w.StartBox(keeper+"s", keeper+" street", w.Net.AddMachine())
@@ -46,7 +46,7 @@ func runInCircle(t *testing.T, houses int, fn func(*testing.T, *appliancetest.En
 			list = append(list, newTestHouse(t, b))
 		}
 		w.WaitForReplication(min(houses, 3), 5*time.Minute)
-		w.WaitUntil("there are albums", time.Minute, func() bool { return list[0].Albums().CheckCanCommit() == nil })
+		w.WaitUntil("there are albums", time.Minute, func() bool { return albumsOf(list[0]).CheckCanCommit() == nil })
 		fn(t, w, list)
 	})
 }
@@ -60,16 +60,16 @@ type testHouse struct {
 
 func newTestHouse(t *testing.T, b *appliancetest.Box) *testHouse {
 	h := &testHouse{Box: b, t: t}
-	c, albums, monitor := b.Circle(), b.Albums(), b.StatusMonitor()
+	c, albums, monitor := b.Circle(), albumsOf(b), b.Core().Status
 	files := filesui.New(filesui.Config{SpaceOpener: h, AccountLister: c, Status: monitor, TrashPurger: trash.Purger{CircleState: b.RaftNode()}, Albums: &albums, MonotonicNow: time.Now})
-	photos := &photosui.Pages{Library: b.PhotoLibrary(), SpaceOpener: h, FilePages: files, Albums: &albums, Reactions: album.NewReactionStore(albums, time.Now)}
+	photos := &photosui.Pages{Library: photoLibraryOf(b), SpaceOpener: h, FilePages: files, Albums: &albums, Reactions: album.NewReactionStore(albums, time.Now)}
 	var err error
 	h.server, err = web.New(web.Config{
-		BoxID: b.ID(), Operations: b.Operations(), Circle: c, CircleRecords: c, BoxInviter: c.Inviter(), SessionService: b.Authenticator(), StatusReporter: monitor, SpaceOpener: h, ClaimGuard: web.NewClaimPolicy("", 0, nil),
+		BoxID: b.ID(), Operations: b.Operations(), Circle: c, CircleRecords: c, BoxInviter: c.Inviter(), SessionService: b.Authenticator(), StatusReporter: monitor, SpaceOpener: h, ClaimGuard: page.NewClaimPolicy("", 0, nil),
 	}, web.Features{
 		FilePages: files, PhotoPages: photos, Routes: []page.Routes{albumsui.New(photos, time.Now).Routes()},
 		ConnectPages:  &connectui.Pages{}, // no test opens these pages
-		RecoveryPages: &losthouse.Pages{Circle: c, RejoinManager: b.RejoinManager(), StatusReporter: monitor},
+		RecoveryPages: &losthouse.Pages{Circle: c, RejoinManager: b.Core().Rejoin, StatusReporter: monitor},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -44,7 +44,7 @@ func runInCircle(t *testing.T, houses int, fn func(*testEnv)) {
 }
 
 func newEmptyEnv(t *testing.T) *testEnv {
-	return &testEnv{t: t, Env: appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}, EnableWebUI: true})}
+	return &testEnv{t: t, Env: newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}, EnableWebUI: true})}
 }
 
 func newCircleEnv(t *testing.T, houses int) *testEnv {
@@ -62,7 +62,7 @@ func newCircleEnv(t *testing.T, houses int) *testEnv {
 	c.WaitUntil("the level has risen", 10*time.Minute, func() bool { return c.oak.RaftNode().CircleFormatLevel() >= sharelink.MinFormatLevel })
 	account, err := c.oak.Circle().Account("ada")
 	c.must(err)
-	a, err := c.oak.Albums().CreateAlbum(t.Context(), account.ID, album.CreateOptions{Title: "Wedding <b>"})
+	a, err := albumsOf(c.oak).CreateAlbum(t.Context(), account.ID, album.CreateOptions{Title: "Wedding <b>"})
 	c.must(err)
 	c.ada, c.albumName = account.ID, a.SpaceName
 	c.putFile(c.albumName, "/one.jpg", testPhoto(1))

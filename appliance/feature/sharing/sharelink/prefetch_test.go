@@ -26,13 +26,13 @@ func TestViewer_PrefetchesNeighboursInItsOwnOrder(t *testing.T) {
 			for i, day := range []int{3, 1, 5, 2, 4} { // by date, the order is b, d, a, e, c
 				path := fmt.Sprint(folder, "/", names[i], ".jpg")
 				c.putFile(spaceName, path, phototest.Photo{TakenAt: time.Date(year, 5, day, 12, 0, 0, 0, time.UTC)}.JPEG())
-				c.must(c.oak.PhotoLibrary().SetRotation(c.t.Context(), fs, path, i%2))
+				c.must(photoLibraryOf(c.oak).SetRotation(c.t.Context(), fs, path, i%2))
 			}
 			time.Sleep(time.Minute)
 			openViewer()
 			time.Sleep(time.Second)
 			ready := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-				return c.oak.PhotoLibrary().CachedFullScreenImage(c.t.Context(), fs, folder+"/"+name+".jpg") == nil
+				return photoLibraryOf(c.oak).CachedFullScreenImage(c.t.Context(), fs, folder+"/"+name+".jpg") == nil
 			})
 			if !slices.Equal(ready, want) {
 				c.t.Errorf("in %s, the images of %q are ready, want %q", folder, ready, want)

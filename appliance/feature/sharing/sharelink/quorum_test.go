@@ -25,11 +25,11 @@ func TestLink_OpensAfterLosingOneOfThreeHouses(t *testing.T) {
 		ada := c.oak.LoggedInBrowser("ada")
 		lasting, short := c.createLink(ada), c.createLink(ada)
 		c.assertOpens(lasting, c.hill) // immediately after the link is created
-		list, err := c.oak.ShareLinks().ListForUser(c.ada)
+		list, err := shareLinksOf(c.oak).ListForUser(c.ada)
 		if c.must(err); time.Until(time.UnixMilli(list[0].ExpiresAt)).Round(time.Minute) != 30*24*time.Hour {
 			c.t.Errorf("it ends at %v", time.UnixMilli(list[0].ExpiresAt))
 		}
-		c.must(c.oak.ShareLinks().Update(c.t.Context(), c.ada, list[0].KeyHash, sharelink.Settings{AllowView: true, Lifetime: time.Minute}, false))
+		c.must(shareLinksOf(c.oak).Update(c.t.Context(), c.ada, list[0].KeyHash, sharelink.Settings{AllowView: true, Lifetime: time.Minute}, false))
 
 		c.oak.Destroy()
 		c.assertOpens(lasting, c.mill, c.hill)
@@ -56,14 +56,14 @@ func TestCreate_CountsAsQuorumContact(t *testing.T) {
 	runInCircle(t, 2, func(c *testEnv) {
 		done := make(chan error, 1)
 		go func() {
-			_, err := c.mill.ShareLinks().Create(c.t.Context(), c.ada, sharelink.CreateOptions{Settings: sharelink.Settings{AllowView: true}, Space: c.albumName, Path: "/", IdempotencyKey: "first"})
+			_, err := shareLinksOf(c.mill).Create(c.t.Context(), c.ada, sharelink.CreateOptions{Settings: sharelink.Settings{AllowView: true}, Space: c.albumName, Path: "/", IdempotencyKey: "first"})
 			done <- err
 		}()
-		for list := []sharelink.Link(nil); len(list) == 0 && len(done) == 0; list, _ = c.mill.ShareLinks().ListForUser(c.ada) {
+		for list := []sharelink.Link(nil); len(list) == 0 && len(done) == 0; list, _ = shareLinksOf(c.mill).ListForUser(c.ada) {
 			time.Sleep(5 * time.Millisecond)
 		}
 		c.mill.Machine.SetUnplugged(true)
-		if c.must(<-done); c.mill.ShareLinks().IsSuspended(c.t.Context()) {
+		if c.must(<-done); shareLinksOf(c.mill).IsSuspended(c.t.Context()) {
 			c.t.Error("it rests")
 		}
 	})

@@ -64,7 +64,7 @@ func TestVisit_ExposesOnlySharedContent(t *testing.T) {
 		c.putFile(c.albumName, "/old.avi", []byte("RIFF\x10\x00\x00\x00AVI LIST SECRET"))
 		c.putFile(c.albumName, "/odd.png", c.readSampleWithSecrets("still.png")[:len(c.readSampleWithSecrets("still.png"))-4])
 		c.putFile(c.albumName, "/gap.jpg", bytes.Replace(testPhoto(8), []byte("\xff\xdb"), []byte("SECRET\xff\xdb"), 1)) // a malformed JPEG that decodes, but whose metadata cannot be removed
-		c.must(c.oak.PhotoLibrary().SetFavourite(c.t.Context(), c.openSpace(c.oak, c.albumName), "/one.jpg", true))
+		c.must(photoLibraryOf(c.oak).SetFavourite(c.t.Context(), c.openSpace(c.oak, c.albumName), "/one.jpg", true))
 		albumLink, folderLink, fileLink := c.createLink(ada), c.createLink(ada, "space", "ada", "path", "/Shown"), c.createLink(ada, "space", "ada", "path", "/Shown/deep/film.mov")
 
 		c.checkNoPrivateData(albumLink, "Not in here.txt", "film.mp4", "gap.jpg", "one.jpg", "place.avif", "place.jpg")
@@ -79,7 +79,7 @@ func TestVisit_ExposesOnlySharedContent(t *testing.T) {
 		c.oak.AddAccount("zoe")
 		zoe := c.oak.LoggedInBrowser("zoe")
 		account, _ := c.oak.Circle().Account("zoe")
-		c.must(c.oak.Albums().SetMemberPermission(c.t.Context(), c.ada, c.albumName, circlestate.SpaceMember{Account: account.ID, Permission: circlestate.PermissionAdd}))
+		c.must(albumsOf(c.oak).SetMemberPermission(c.t.Context(), c.ada, c.albumName, circlestate.SpaceMember{Account: account.ID, Permission: circlestate.PermissionAdd}))
 		zoe.PostForm("/links/new", "space", c.albumName).WantStatus(403)
 		zoe.PostForm("/links/new", "space", "ada", "path", "/Private").WantStatus(404)
 		ada.PostForm("/links/new", "space", "ada", "path", "/").WantStatus(403)
@@ -87,7 +87,7 @@ func TestVisit_ExposesOnlySharedContent(t *testing.T) {
 		zoe.Get(albumLink.manageURL).WantNo(albumLink.publicURL)
 		c.oak.NewBrowser().Get(albumLink.publicURL).WantStatus(200).WantText("Wedding <b>", "From The person ada")
 		c.checkLinkOutlivesCreator(zoe, account.ID)
-		c.must(c.oak.Albums().SoftDelete(c.t.Context(), c.ada, c.albumName))
+		c.must(albumsOf(c.oak).SoftDelete(c.t.Context(), c.ada, c.albumName))
 		c.assertGone(albumLink, c.oak)
 		c.checkKeyNotStored(albumLink)
 	})
@@ -96,7 +96,7 @@ func TestVisit_ExposesOnlySharedContent(t *testing.T) {
 // checkLinkOutlivesCreator checks that the link of a user who has left still names that user, and
 // not the current owner of the album.
 func (te *testEnv) checkLinkOutlivesCreator(zoe *appliancetest.Browser, id ident.AccountID) {
-	te.must(te.oak.Albums().SetMemberPermission(te.t.Context(), te.ada, te.albumName, circlestate.SpaceMember{Account: id, Permission: circlestate.PermissionManage}))
+	te.must(albumsOf(te.oak).SetMemberPermission(te.t.Context(), te.ada, te.albumName, circlestate.SpaceMember{Account: id, Permission: circlestate.PermissionManage}))
 	hers := te.createLink(zoe)
 	te.oak.LoggedInBrowser("ada").Get("/circle/people/zoe").WantStatus(200).WantText("Close account")
 	te.must(te.oak.Circle().RemoveAccount(te.t.Context(), "zoe"))
@@ -236,7 +236,7 @@ func (te *testEnv) checkKeyOpensNothingElse(ada *appliancetest.Browser, l, other
 	te.t.Logf("%d requests at %d routes", all, len(routes))
 
 	deep := path.Base(br.Get(l.publicURL).Matches(`href="([^"]*/folder/[^"]*)"`)[0])
-	visit, err := te.oak.ShareLinks().Open(te.t.Context(), key)
+	visit, err := shareLinksOf(te.oak).Open(te.t.Context(), key)
 	te.must(err)
 	tokens := []string{"../../../get/ada/Private/diary.txt", "%2e%2e%2fPrivate%2fdiary.txt", "%252e%252e", "%00", deep + "/../../Private/diary.txt", deep + "A", deep[1:]}
 	for _, at := range []string{"", "/", "/Private/diary.txt", "/Private", "/Shown too/x.txt", "/Shown/../Private/diary.txt", "/Shown/.hidden/x.txt"} {

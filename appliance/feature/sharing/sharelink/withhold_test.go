@@ -72,7 +72,7 @@ func TestLink_RedactsMotionPhotoVideo(t *testing.T) {
 func TestHiddenPhoto_LeavesLinksAlbumsAndSearch(t *testing.T) {
 	runInCircle(t, 1, func(c *testEnv) {
 		const path = "/Trip/private.jpg"
-		c.WaitUntil("photos can be hidden", 10*time.Minute, c.oak.PhotoLibrary().CanHide)
+		c.WaitUntil("photos can be hidden", 10*time.Minute, photoLibraryOf(c.oak).CanHide)
 		c.putFile("ada", path, testPhoto(2))
 		c.putFile("ada", "/Trip/notes.txt", []byte("notes"))
 		ctx, own, shared := c.t.Context(), c.openSpace(c.oak, "ada"), c.openSpace(c.oak, c.albumName)
@@ -84,7 +84,7 @@ func TestHiddenPhoto_LeavesLinksAlbumsAndSearch(t *testing.T) {
 		assertMentioned := func(want bool) {
 			c.t.Helper()
 			var events string
-			c.must(c.oak.Albums().EventSource(shared.Identity().Shard).ForEach(ctx, func(e album.Event) { events += e.FilePath }))
+			c.must(albumsOf(c.oak).EventSource(shared.Identity().Shard).ForEach(ctx, func(e album.Event) { events += e.FilePath }))
 			for place, text := range map[string]string{
 				"album download": ada.Get("/zip/" + c.albumName + "/").Body, "activity": events,
 				"album": ada.Get("/albums/" + c.albumName).Body, "album link": visitor.Get(albumLink.publicURL).Body, "search": ada.Get("/files/ada?q=priv").Body,
@@ -95,7 +95,7 @@ func TestHiddenPhoto_LeavesLinksAlbumsAndSearch(t *testing.T) {
 			}
 		}
 
-		c.must(c.oak.PhotoLibrary().SetVisibility(ctx, own, []string{path}, photometa.Hidden))
+		c.must(photoLibraryOf(c.oak).SetVisibility(ctx, own, []string{path}, photometa.Hidden))
 		assertMentioned(false)
 		c.assertZipHas(albumLink, "one.jpg")
 		c.assertZipHas(folderLink, "notes.txt")
@@ -108,7 +108,7 @@ func TestHiddenPhoto_LeavesLinksAlbumsAndSearch(t *testing.T) {
 			c.t.Errorf("copying the folder: %+v, %v", got, err)
 		}
 
-		c.must(c.oak.PhotoLibrary().SetVisibility(ctx, own, []string{path}, photometa.Archived))
+		c.must(photoLibraryOf(c.oak).SetVisibility(ctx, own, []string{path}, photometa.Archived))
 		assertMentioned(true)
 		c.assertZipHas(folderLink, "notes.txt,private.jpg")
 		visitor.Get(fileLink.publicURL).WantStatus(200)

@@ -116,29 +116,29 @@ func (e *testEnv) checkDrafts() {
 
 func (e *testEnv) checkShareLinks() {
 	ctx, anonymous := e.t.Context(), e.mill.NewBrowser()
-	key, err := e.oak.SiteGate().EnsureLinkKey(ctx, e.ada, e.eggs)
+	key, err := siteGateOf(e.oak).EnsureLinkKey(ctx, e.ada, e.eggs)
 	e.must(err)
 	link := access.SiteURL{URL: access.SitePath("eggs")}.WithLinkKey(key)
 	e.assertSandboxed("a link waits for its audience", getPage(anonymous, link), 403, "This link no longer works")
 	e.setAudience(circlestate.AudienceLinkHolders)
 	e.assertSandboxed("a link opens", getPage(anonymous, link), 200, "all about eggs")
-	e.must(e.oak.Sites().SetAudience(ctx, e.ada, "choir", circlestate.AudienceLinkHolders))
+	e.must(sitesOf(e.oak).SetAudience(ctx, e.ada, "choir", circlestate.AudienceLinkHolders))
 	e.assertSandboxed("no other site", getPage(e.oak.NewBrowser(), "/~choir/="+key+"/"), 403, "This link no longer works")
 	if p := anonymous.Get("/s/" + key); p.StatusCode == http.StatusOK {
 		e.t.Error("the link of a site shows its files")
 	}
-	if again, err := e.mill.SiteGate().EnsureLinkKey(ctx, e.ada, e.eggs); again != key {
+	if again, err := siteGateOf(e.mill).EnsureLinkKey(ctx, e.ada, e.eggs); again != key {
 		e.t.Errorf("another house shows %q, %v; want %q", again, err, key)
 	}
 	bert, err := e.oak.Circle().Account("bert")
 	e.must(err)
-	if got, err := e.oak.SiteGate().LinkKey(bert.ID, e.eggs); got != "" || err == nil {
+	if got, err := siteGateOf(e.oak).LinkKey(bert.ID, e.eggs); got != "" || err == nil {
 		e.t.Errorf("who is no maker gets %q, %v", got, err)
 	}
-	_, err = e.oak.SiteGate().RevokeLinkKey(ctx, e.ada, e.eggs)
+	_, err = siteGateOf(e.oak).RevokeLinkKey(ctx, e.ada, e.eggs)
 	e.must(err)
 	e.assertSandboxed("an ended link", getPage(anonymous, link), 403, "This link no longer works")
-	if next, err := e.oak.SiteGate().EnsureLinkKey(ctx, e.ada, e.eggs); next == key || err != nil {
+	if next, err := siteGateOf(e.oak).EnsureLinkKey(ctx, e.ada, e.eggs); next == key || err != nil {
 		e.t.Errorf("the next link is %q, %v", next, err)
 	}
 }
@@ -153,12 +153,12 @@ func (e *testEnv) checkUnusualRequests() {
 	e.assertSandboxed("a form from elsewhere", br.Do("POST", "/~eggs/", nil, "Origin", "https://elsewhere.example"), 403, "came from another website")
 	e.assertSandboxed("a service worker", br.Do("GET", "/~eggs/", nil, "Service-Worker", "script"), 403, "came from another website")
 	passedOn, w := false, httptest.NewRecorder()
-	e.oak.SiteGate().Middleware(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { passedOn = true })).ServeHTTP(w, httptest.NewRequest("GET", "http://foreign.example/~eggs/", nil))
+	siteGateOf(e.oak).Middleware(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { passedOn = true })).ServeHTTP(w, httptest.NewRequest("GET", "http://foreign.example/~eggs/", nil))
 	if !passedOn || w.Body.Len() > 0 {
 		e.t.Errorf("at a foreign host name: %s", w.Body)
 	}
 	for host, want := range map[string]string{"192.168.1.2:8080": "http://192.168.1.2:8080/~eggs/", "oak.local": ""} {
-		list := e.oak.SiteGate().SiteURLs(&http.Request{Host: host, URL: &url.URL{}}, e.eggs, "", "http://oak.local")
+		list := siteGateOf(e.oak).SiteURLs(&http.Request{Host: host, URL: &url.URL{}}, e.eggs, "", "http://oak.local")
 		if list[0].URL != "http://oak.local/~eggs/" || want != "" && list[1].URL != want || want == "" && len(list) != 1 {
 			e.t.Errorf("at %s the addresses are %v", host, list)
 		}
@@ -174,7 +174,7 @@ func (e *testEnv) checkDisabledAndDeletedSites() {
 	e.must(e.oak.Circle().UpdateBoxSettings(ctx, e.ada, func(s *circlestate.BoxSettings) { s.HiddenSites = nil }))
 
 	hers := getPage(e.oak.LoggedInBrowser("ada"), "/~choir/").FinalPath
-	e.must(e.oak.Sites().SoftDelete(ctx, e.ada, "choir"))
+	e.must(sitesOf(e.oak).SoftDelete(ctx, e.ada, "choir"))
 	e.assertSandboxed("an ended site", getSubresource(e.oak.NewBrowser(), hers), 404, "Page not found")
 }
 
@@ -183,7 +183,7 @@ func (e *testEnv) checkDisabledAndDeletedSites() {
 // house.
 func (e *testEnv) checkAfterHouseLoss() {
 	e.setAudience(circlestate.AudienceLinkHolders)
-	key, err := e.oak.SiteGate().EnsureLinkKey(e.t.Context(), e.ada, e.eggs)
+	key, err := siteGateOf(e.oak).EnsureLinkKey(e.t.Context(), e.ada, e.eggs)
 	e.must(err)
 	hers := getPage(e.oak.LoggedInBrowser("ada"), "/~eggs/").FinalPath
 	time.Sleep(time.Second) // let the other house learn of the link
@@ -193,7 +193,7 @@ func (e *testEnv) checkAfterHouseLoss() {
 	e.assertSandboxed("the ticket of a burnt house", getSubresource(nobody, hers), 200, "all about eggs")
 	e.assertSandboxed("a new ticket", getPage(e.mill.LoggedInBrowser("bert"), "/~eggs/"), 200, "all about eggs")
 	e.assertSandboxed("a link", getPage(nobody, "/~eggs/="+key+"/"), 200, "all about eggs")
-	if everywhere, err := e.mill.SiteGate().RevokeLinkKey(e.t.Context(), e.ada, e.eggs); everywhere || err != nil {
+	if everywhere, err := siteGateOf(e.mill).RevokeLinkKey(e.t.Context(), e.ada, e.eggs); everywhere || err != nil {
 		e.t.Errorf("ended everywhere: %v, %v", everywhere, err)
 	}
 	e.assertSandboxed("a link that was ended here", getPage(nobody, "/~eggs/="+key+"/"), 403, "This link no longer works")

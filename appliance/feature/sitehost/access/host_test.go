@@ -38,7 +38,7 @@ func (echoServer) ServeSite(w http.ResponseWriter, r *http.Request, v site.Visit
 // login page for sites, and responds with "the circle" to everything else.
 func (e *testEnv) publicHandler(b *appliancetest.Box) http.Handler {
 	g := access.New(access.Config{
-		Sites: b.Sites(), SiteServer: echoServer{}, TicketIssuer: b.Authenticator(), ShareLinks: b.ShareLinks(),
+		Sites: sitesOf(b), SiteServer: echoServer{}, TicketIssuer: b.Authenticator(), ShareLinks: shareLinksOf(b),
 		IsCircleHost: func(host string) bool { return host == "hens.example" || host == "oak.hens.example" },
 		SiteForHost: func(host string) (string, bool) {
 			name, ok := strings.CutSuffix(host, ".hens.example")
@@ -176,13 +176,13 @@ func (e *testEnv) checkSiteHostName() {
 	bert.assertBody("he has logged out", "GET", eggsSiteURL+"/list", "private to a circle of friends")
 
 	e.setAudience(circlestate.AudienceLinkHolders)
-	key, err := e.oak.SiteGate().EnsureLinkKey(e.t.Context(), e.ada, e.eggs)
+	key, err := siteGateOf(e.oak).EnsureLinkKey(e.t.Context(), e.ada, e.eggs)
 	e.must(err)
 	anonymous.assertBody("without the link", "GET", eggsSiteURL+"/", "You need a link")
 	anonymous.assertBody("with it", "GET", circleURL+"/~eggs/="+key+"/a", "eggs/a for []")
 	anonymous.assertBody("from then on", "GET", eggsSiteURL+"/b", "eggs/b for []")
 	anonymous.assertBody("two slashes lead nowhere else", "GET", eggsSiteURL+"/="+key+"//elsewhere.example/", "eggs/elsewhere.example/ for []")
-	_, err = e.oak.SiteGate().RevokeLinkKey(e.t.Context(), e.ada, e.eggs)
+	_, err = siteGateOf(e.oak).RevokeLinkKey(e.t.Context(), e.ada, e.eggs)
 	e.must(err)
 	anonymous.assertBody("until it is ended", "GET", eggsSiteURL+"/b", "You need a link")
 }

@@ -9,7 +9,7 @@ import "testing"
 func TestSiteNames_AvoidHouseNames(t *testing.T) {
 	withTestEnv(t, func(c *testEnv) {
 		for title, want := range map[string]string{"Oak Street": "oak-street-2", "Mill Lane House": "mill-lane-house-2", "Hen House": "hen-house"} {
-			if got, err := c.oak.Sites().AvailableNameForTitle(title); err != nil || got != want {
+			if got, err := sitesOf(c.oak).AvailableNameForTitle(title); err != nil || got != want {
 				t.Errorf("%s: %q, %v; want %q", title, got, err, want)
 			}
 		}

@@ -30,7 +30,7 @@ type testEnv struct {
 func withTestEnv(t *testing.T, fn func(*testEnv)) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(time.Date(2026, 6, 1, 12, 0, 0, 0, time.UTC))) // synctest time starts in the year 2000
-		c := &testEnv{t: t, Env: appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}, EnableWebUI: true})}
+		c := &testEnv{t: t, Env: newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}, EnableWebUI: true})}
 		c.oak, c.mill = c.StartBox("oak", "Oak Street", c.Net.AddMachine()), c.StartBox("mill", "Mill Lane", c.Net.AddMachine())
 		c.oak.CreateCircle("Henhouse", "ada")
 		c.mill.Join(c.oak, "bert")
@@ -50,9 +50,9 @@ func (e *testEnv) must(err error) { e.t.Helper(); testkit.Must(e.t, err) }
 // createSite creates a site whose page says "all about NAME" and whose draft says "soon about
 // NAME".
 func (e *testEnv) createSite(name string) site.Site {
-	s, err := e.oak.Sites().Create(e.t.Context(), e.ada, site.CreateOptions{Title: name})
+	s, err := sitesOf(e.oak).Create(e.t.Context(), e.ada, site.CreateOptions{Title: name})
 	e.must(err)
-	files, err := e.oak.Sites().EditorView(e.ada, name)
+	files, err := sitesOf(e.oak).EditorView(e.ada, name)
 	e.must(err)
 	for top, text := range map[string]string{site.PublicDir: "all about ", site.DraftDir: "soon about "} {
 		_, err = files.EnsureFolder(e.t.Context(), top)
@@ -65,6 +65,6 @@ func (e *testEnv) createSite(name string) site.Site {
 
 // setAudience changes the audience of the site "eggs", and waits until both houses know.
 func (e *testEnv) setAudience(a circlestate.SiteAudience) {
-	e.must(e.oak.Sites().SetAudience(e.t.Context(), e.ada, "eggs", a))
+	e.must(sitesOf(e.oak).SetAudience(e.t.Context(), e.ada, "eggs", a))
 	time.Sleep(2 * time.Second)
 }

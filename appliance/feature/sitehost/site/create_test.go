@@ -28,13 +28,13 @@ type testEnv struct {
 
 func TestSites_NamesAudiencesDomainsAndOwnership(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{})
+		w := newSimulation(t, appliancetest.Config{})
 		b := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
 		b.CreateCircle("Henhouse", "anna")
 		b.AddAccount("ben")
 		b.AddAccount("cleo")
-		w.WaitUntil("there are sites", time.Minute, func() bool { return b.Sites().CheckCanCommit() == nil })
-		r := testEnv{T: t, Sites: b.Sites(), box: b}
+		w.WaitUntil("there are sites", time.Minute, func() bool { return sitesOf(b).CheckCanCommit() == nil })
+		r := testEnv{T: t, Sites: sitesOf(b), box: b}
 		for login, id := range map[string]*ident.AccountID{"anna": &r.anna, "ben": &r.ben, "cleo": &r.cleo} {
 			a, err := b.Circle().Account(login)
 			r.assertErrorIs(err, nil)
@@ -120,7 +120,7 @@ func (e testEnv) checkSiteOutlivesEditors() {
 	if s, err := e.ByName(s.Name); !s.HasEditor(e.cleo) {
 		e.Errorf("it was not taken over (%v)", err)
 	}
-	report, err := e.box.StatusMonitor().Report(e.Context())
+	report, err := e.box.Core().Status.Report(e.Context())
 	if got, _ := report.SpaceByName(s.Name); got.Title != "the pages of the website “choir”" {
 		e.Errorf("a report calls it %q (%v)", got.Title, err)
 	}

@@ -1,7 +1,6 @@
 // Package siteloginui serves the consent page on which a user of the circle logs in to a website
-// that is hosted under its own host name, or to a service with OpenID Connect. Logging in tells the
-// site or service who the user is. The package also serves the logout page of OpenID Connect, and the
-// page on which users choose their email addresses for services.
+// that is hosted under its own host name. Logging in tells the site who the user is. The login to a
+// service uses the same page.
 package siteloginui
 
 import (
@@ -47,7 +46,7 @@ func Routes(g *access.Gate) page.Routes {
 func HandleSiteLogin(g *access.Gate, q *page.Request) error {
 	loginReq, err := g.ParseLoginRequest(q.R)
 	if err != nil {
-		return renderRefusal(q, http.StatusNotFound, page.Message{Title: q.Translate("gate.nothing")})
+		return RenderRefusal(q, http.StatusNotFound, page.Message{Title: q.Translate("gate.nothing")})
 	}
 	user, s := q.UserSession.Account, loginReq.Site
 	switch {
@@ -55,27 +54,27 @@ func HandleSiteLogin(g *access.Gate, q *page.Request) error {
 		q.RedirectToLogin()
 		return nil
 	case user == "":
-		return renderRefusal(q, http.StatusForbidden, page.Message{
+		return RenderRefusal(q, http.StatusForbidden, page.Message{
 			Title: q.Translate(access.RefusalMessageKey(s, false)), Link: "/login?to=" + url.QueryEscape(q.R.URL.RequestURI()), LinkText: q.Translate("gate.login"),
 		})
 	case !s.IsVisibleTo(user):
-		return renderRefusal(q, http.StatusForbidden, page.Message{Title: q.Translate(access.EditorsOnlyMessageKey(s)), Link: "/", LinkText: q.Translate("nothing.link")})
+		return RenderRefusal(q, http.StatusForbidden, page.Message{Title: q.Translate(access.EditorsOnlyMessageKey(s)), Link: "/", LinkText: q.Translate("nothing.link")})
 	case q.R.Method == http.MethodPost:
-		saveConsentToken(q, consentToken(q, s))
-	case !hasConsented(q, s) && s.IsVisibleTo(""):
-		return renderConsentPage(q, s, q.R.URL.RequestURI(), loginReq.ReturnURL)
-	case !hasConsented(q, s):
-		return renderConsentPage(q, s, q.R.URL.RequestURI(), "/")
+		SaveConsent(q, s)
+	case !HasConsented(q, s) && s.IsVisibleTo(""):
+		return RenderConsentPage(q, s, q.R.URL.RequestURI(), loginReq.ReturnURL)
+	case !HasConsented(q, s):
+		return RenderConsentPage(q, s, q.R.URL.RequestURI(), "/")
 	}
 	to, err := loginReq.CallbackURL(q.UserSession)
 	if err != nil {
 		return err
 	}
-	return leaveToSite(q, s, to)
+	return LeaveToSite(q, s, to)
 }
 
-// leaveToSite sends the browser to a validated URL of a site or service at another host.
-func leaveToSite(q *page.Request, s site.Site, to string) error {
+// LeaveToSite sends the browser to a validated URL of a site or service at another host.
+func LeaveToSite(q *page.Request, s site.Site, to string) error {
 	if !access.MayFollowFormPost(q.R) {
 		q.Redirect(to)
 		return nil
@@ -91,25 +90,28 @@ func leaveToSite(q *page.Request, s site.Site, to string) error {
 	return q.Render("site-return", page.Page{Title: s.Title, Body: body})
 }
 
-// renderConsentPage asks for consent. The form posts to action, and a user who declines goes to back.
-func renderConsentPage(q *page.Request, s site.Site, action, back string) error {
+// ServiceEmailPath is the page on which users choose the email address that a service learns.
+const ServiceEmailPath = "/me/services"
+
+// RenderConsentPage asks for consent. The form posts to action, and a user who declines goes to back.
+func RenderConsentPage(q *page.Request, s site.Site, action, back string) error {
 	body := struct {
 		Title, Text, Action, SwitchURL, EmailURL string
 		Back                                     template.URL // may have the private scheme of an app
 	}{Title: q.Translate("usher.title", "site", s.Title), Text: q.Translate("usher.text"), Action: action, Back: template.URL(back)}
 	if s.IsService {
-		body.Title, body.Text = q.Translate("oidc.consent", "service", s.Title), translateWithNames(q, "oidc.consent.text", s)
-		body.SwitchURL, body.EmailURL = freshLoginURL(q.R.URL.RequestURI()), emailPath+"?service="+s.Name
+		body.Title, body.Text = q.Translate("oidc.consent", "service", s.Title), TranslateWithNames(q, "oidc.consent.text", s)
+		body.SwitchURL, body.EmailURL = FreshLoginURL(q.R.URL.RequestURI()), ServiceEmailPath+"?service="+s.Name
 	}
 	return q.Render("usher", page.Page{Title: body.Title, Body: body})
 }
 
-// freshLoginURL returns the URL of a login form that appears even if a user is logged in. The form
+// FreshLoginURL returns the URL of a login form that appears even if a user is logged in. The form
 // accepts any account, and then redirects to the given path.
-func freshLoginURL(to string) string { return "/login?again=1&to=" + url.QueryEscape(to) }
+func FreshLoginURL(to string) string { return "/login?again=1&to=" + url.QueryEscape(to) }
 
-// translateWithNames returns a text that names the logged-in user and the managers of a service.
-func translateWithNames(q *page.Request, key string, s site.Site) string {
+// TranslateWithNames returns a text that names the logged-in user and the managers of a service.
+func TranslateWithNames(q *page.Request, key string, s site.Site) string {
 	var managers []string
 	names := q.UserNames()
 	for _, id := range s.EditorIDs {
@@ -118,12 +120,13 @@ func translateWithNames(q *page.Request, key string, s site.Site) string {
 	return q.Translate(key, "name", names[q.UserSession.Account], "managers", q.Translator.JoinList(managers))
 }
 
-// hasConsented reports whether the user edits the site, or has agreed in this browser to log in to it.
-func hasConsented(q *page.Request, s site.Site) bool {
+// HasConsented reports whether the user edits the site, or has agreed in this browser to log in to it.
+func HasConsented(q *page.Request, s site.Site) bool {
 	return s.HasEditor(q.UserSession.Account) || slices.Contains(readConsentTokens(q), consentToken(q, s))
 }
 
-func renderRefusal(q *page.Request, status int, m page.Message) error {
+// RenderRefusal shows why a login cannot go on.
+func RenderRefusal(q *page.Request, status int, m page.Message) error {
 	q.W.WriteHeader(status)
 	return q.Render("message", page.Page{Title: m.Title, Body: m})
 }
@@ -151,3 +154,6 @@ func saveConsentToken(q *page.Request, token string) {
 		Path: "/", MaxAge: consentCookieMaxAge, Secure: true, HttpOnly: true, SameSite: http.SameSiteLaxMode,
 	})
 }
+
+// SaveConsent remembers in the browser that the current user has agreed to log in to a site.
+func SaveConsent(q *page.Request, s site.Site) { saveConsentToken(q, consentToken(q, s)) }

@@ -30,7 +30,7 @@ var largeSiteFileCount = flag.Int("files", 50, "how many files the site has of w
 // 50 ms.
 func TestPublisher_ThreeHouses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 25 * time.Millisecond}, EnableWebUI: true})
+		w := newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 25 * time.Millisecond}, EnableWebUI: true})
 		cable := w.Net.AddMachine()
 		oak, mill, elm := w.StartBox("oak", "Oak Street", w.Net.AddMachine()), w.StartBox("mill", "Mill Lane", cable), w.StartBox("elm", "Elm Road", w.Net.AddMachine())
 		oak.CreateCircle("Henhouse", "ada")
@@ -40,7 +40,7 @@ func TestPublisher_ThreeHouses(t *testing.T) {
 		id := func(login string) ident.AccountID { acc, _ := oak.Circle().Account(login); return acc.ID }
 		editorAt := func(b *appliancetest.Box, login string) (m testEditor) {
 			w.WaitUntil(login+" is a maker", time.Minute, func() bool {
-				fs, err := b.Sites().EditorView(id(login), "eggs")
+				fs, err := sitesOf(b).EditorView(id(login), "eggs")
 				m = editorForFS(t, fs)
 				return err == nil
 			})
@@ -55,13 +55,13 @@ func TestPublisher_ThreeHouses(t *testing.T) {
 		}
 		var ada testEditor
 		assertWithin("a new site with a starter", 3*time.Second, func() {
-			_, err := oak.Sites().Create(t.Context(), id("ada"), site.CreateOptions{Title: "eggs"})
+			_, err := sitesOf(oak).Create(t.Context(), id("ada"), site.CreateOptions{Title: "eggs"})
 			ada = editorAt(oak, "ada")
 			ada.must(err)
 			ada.assertNoLeftovers(site.PublicDir)
 			ada.mustResult(ada.PublishSource(ada.ctx, siteWithText("one").source()))
 		})
-		ada.must(oak.Sites().SetMemberPermission(ada.ctx, id("ada"), "eggs", circlestate.SpaceMember{Account: id("bert"), Permission: circlestate.PermissionManage}))
+		ada.must(sitesOf(oak).SetMemberPermission(ada.ctx, id("ada"), "eggs", circlestate.SpaceMember{Account: id("bert"), Permission: circlestate.PermissionManage}))
 		w.WaitForReplication(3, 5*time.Minute)
 		bert := editorAt(mill, "bert")
 		assertWithin("a starter at another house", time.Second, func() { bert.mustResult(bert.PublishSource(bert.ctx, siteWithText("two").source())) })
@@ -103,11 +103,11 @@ func TestPublisher_ThreeHouses(t *testing.T) {
 		time.Sleep(time.Second)
 		ada.assertFolder(site.PublicDir, large.with("index.md", "alone").with("hours.md", "meanwhile"))
 
-		_, err := oak.Albums().CreateAlbum(ada.ctx, id("ada"), album.CreateOptions{Title: "Eggs"})
+		_, err := albumsOf(oak).CreateAlbum(ada.ctx, id("ada"), album.CreateOptions{Title: "Eggs"})
 		ada.must(err)
 		checkWebDAVAccess(t, oak)
 
-		ada.must(oak.Sites().SetMemberPermission(ada.ctx, id("ada"), "eggs", circlestate.SpaceMember{Account: id("bert")}))
+		ada.must(sitesOf(oak).SetMemberPermission(ada.ctx, id("ada"), "eggs", circlestate.SpaceMember{Account: id("bert")}))
 		time.Sleep(time.Second)
 		if _, err := bert.UndoPublish(bert.ctx, ""); !errors.Is(err, space.ErrNotFound) {
 			t.Errorf("who is no maker any more: %v", err)

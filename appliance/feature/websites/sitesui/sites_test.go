@@ -132,7 +132,7 @@ func checkPublishAndUndo(c testEnv) {
 // siteFS returns Ada's view of the files of one of her sites.
 func (e testEnv) siteFS(name string) *space.FS {
 	e.t.Helper()
-	fs, err := e.ada.TargetBox.Sites().EditorView(ident.AccountID(e.ada.accountID), name)
+	fs, err := sitesOf(e.ada.TargetBox).EditorView(ident.AccountID(e.ada.accountID), name)
 	if err != nil {
 		e.t.Fatal(err)
 	}

@@ -26,7 +26,7 @@ type testEnv struct {
 
 func runInTestEnv(t *testing.T, fn func(testEnv)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}, EnableWebUI: true})
+		w := newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}, EnableWebUI: true})
 		for _, keeper := range []string{"ada", "bert", "carl"} {
 			if b := w.StartBox(keeper+"s", keeper+" street", w.Net.AddMachine()); keeper == "ada" {
 				b.CreateCircle("Henhouse", keeper)
@@ -36,7 +36,7 @@ func runInTestEnv(t *testing.T, fn func(testEnv)) {
 		}
 		w.WaitForReplication(3, 5*time.Minute)
 		w.WaitUntil("there are sites", time.Minute, func() bool {
-			return !slices.ContainsFunc(w.Boxes(), func(b *appliancetest.Box) bool { return b.Sites().CheckCanCommit() != nil })
+			return !slices.ContainsFunc(w.Boxes(), func(b *appliancetest.Box) bool { return sitesOf(b).CheckCanCommit() != nil })
 		})
 		c := testEnv{Env: w, t: t}
 		c.ada, c.bert, c.carl = c.browserAt(0, "ada"), c.browserAt(1, "bert"), c.browserAt(2, "carl")

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"redhen/appliance"
+	"redhen/appliance/core"
 	"redhen/appliance/feature/files/fileapi"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/api/boxapi"
@@ -29,7 +30,7 @@ const testPassword = "a good enough password"
 func runBox(t *testing.T) (dir string, client *api.Client) {
 	t.Helper()
 	dir = t.TempDir()
-	box, err := appliance.Open(appliance.Config{StateDir: dir, P2PListenIP: netip.MustParseAddr("127.0.0.1"), SecondVoterDelay: time.Second})
+	box, err := appliance.Open(core.Config{StateDir: dir, P2PListenIP: netip.MustParseAddr("127.0.0.1"), SecondVoterDelay: time.Second})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,6 @@ import (
 
 	"redhen/appliance/account/audit"
 	"redhen/appliance/circle"
-	"redhen/appliance/feature/devices/device"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/api/boxapi"
 	"redhen/provision/ident"
@@ -15,10 +14,12 @@ import (
 
 // Accounts manages the users of the circle and their passwords.
 type Accounts struct {
-	Circle  *circle.Circle
-	Spaces  SpaceProvider
-	Audit   *audit.Log
-	Devices *device.Tracker // may be nil
+	Circle *circle.Circle
+	Spaces SpaceProvider
+	Audit  *audit.Log
+	// SetDeletesPhotos records whether the device with a new app password deletes what it has uploaded.
+	// It may be nil.
+	SetDeletesPhotos func(ctx context.Context, user ident.AccountID, appPasswordID string, deletes bool) error
 }
 
 // Operations returns the operations of this family.
@@ -105,9 +106,9 @@ func (s Accounts) addAppPassword(ctx context.Context, by api.Caller, in boxapi.A
 	id, password, err := s.Circle.AddAppPassword(ctx, in.Login, in.Label)
 	user, _ := s.Circle.Account(in.Login) // without the account, err is set
 	AuditFor(s.Audit, by, user.ID).RecordCommand(err, user.ID, audit.AppPassword, in.Label, id)
-	if err == nil && !in.IsUnasked {
+	if err == nil && !in.IsUnasked && s.SetDeletesPhotos != nil {
 		// If this fails for a device that keeps its photos, it waits, and its page asks again.
-		settingErr := s.Devices.SetDeletesPhotos(ctx, user.ID, id, in.WaitsForBackup)
+		settingErr := s.SetDeletesPhotos(ctx, user.ID, id, in.WaitsForBackup)
 		if settingErr != nil && in.WaitsForBackup {
 			_ = s.Circle.RemoveAppPassword(ctx, in.Login, id) // nobody learns the password in any case
 			return boxapi.AppPassword{}, settingErr

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"redhen/appliance/account"
-	"redhen/appliance/circle/spaceprovider"
 	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/feature/apps/nextcloud/mounts"
 	"redhen/appliance/files/space"
@@ -17,7 +16,7 @@ import (
 // userAlbums provides a user's albums to the Nextcloud frontend.
 type userAlbums struct {
 	node      *raftnode.Node
-	spaces    spaceprovider.Provider
+	albums    album.Albums
 	reactions *album.ReactionStore
 	user      ident.AccountID
 }
@@ -27,7 +26,7 @@ var _ mounts.AlbumSource = userAlbums{}
 // Mounts returns all albums and shared folders of the user. It reads only the circle state and does
 // not query their spaces. A folder share has its own ID, but the read tokens of its owner's space.
 func (u userAlbums) Mounts() (list []mounts.Mount, _ error) {
-	albums := u.spaces.Albums()
+	albums := u.albums
 	all, err := albums.ListForUser(u.user)
 	if err != nil {
 		return nil, err

@@ -22,6 +22,7 @@ type Authenticator struct {
 	AccountAuthenticator *account.Authenticator
 	Node                 *raftnode.Node
 	SpaceProvider        spaceprovider.Provider
+	Albums               album.Albums
 	Reactions            *album.ReactionStore
 	// LastRestoreID identifies the last restore of a box from a backup. It returns "" if there was none.
 	LastRestoreID func(context.Context) string
@@ -52,7 +53,7 @@ func (a Authenticator) Authenticate(ctx context.Context, name, password string) 
 	files, err := a.SpaceProvider.Space(ctx, id, acc.LoginName)
 	return nextcloud.User{
 		ID: id, Login: acc.LoginName, FormerLogin: formerLogin, FullName: account.FullName(acc), SpaceID: acc.PersonalSpace, Files: files, ReadState: readTokenAdapter{a.Node.Space(acc.PersonalSpace)},
-		AlbumSource:         userAlbums{a.Node, a.SpaceProvider, a.Reactions, id},
+		AlbumSource:         userAlbums{a.Node, a.Albums, a.Reactions, id},
 		DataLossFingerprint: func() string { return a.dataLossFingerprint(ctx, id) },
 	}, err
 }

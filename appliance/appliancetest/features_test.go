@@ -1,0 +1,100 @@
+package appliancetest_test
+
+import (
+	"testing"
+
+	"redhen/appliance"
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/core"
+	"redhen/appliance/feature/albums"
+	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/apps"
+	"redhen/appliance/feature/apps/nextcloud"
+	"redhen/appliance/feature/backups"
+	"redhen/appliance/feature/backups/backup"
+	"redhen/appliance/feature/backups/partner"
+	"redhen/appliance/feature/buckets"
+	"redhen/appliance/feature/buckets/bucket"
+	"redhen/appliance/feature/calendars"
+	"redhen/appliance/feature/calendars/organizer"
+	"redhen/appliance/feature/handovers"
+	"redhen/appliance/feature/handovers/handover"
+	"redhen/appliance/feature/maintenance"
+	"redhen/appliance/feature/maintenance/drill"
+	"redhen/appliance/feature/merges"
+	"redhen/appliance/feature/merges/circlemerge"
+	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/photos/photolib"
+	"redhen/appliance/feature/services"
+	"redhen/appliance/feature/services/service"
+	"redhen/appliance/feature/sharing"
+	"redhen/appliance/feature/sharing/sharelink"
+	"redhen/appliance/feature/sitehost"
+	"redhen/appliance/feature/sitehost/site"
+	"redhen/appliance/feature/splits"
+	"redhen/appliance/feature/splits/circlesplit"
+)
+
+// newSimulation returns a simulated network whose boxes have all features, unless cfg names others.
+func newSimulation(t testing.TB, cfg appliancetest.Config) *appliancetest.Env {
+	if cfg.Features == nil {
+		cfg.Features = func(*appliancetest.Box) core.FeatureList { return appliance.Features(appliance.Options{}) }
+	}
+	return appliancetest.New(t, cfg)
+}
+
+func albumsOf(b appliancetest.AnyBox) album.Albums {
+	return appliancetest.Module[*albums.Module](b).Albums
+}
+
+func sitesOf(b appliancetest.AnyBox) site.Sites {
+	return appliancetest.Module[*sitehost.Module](b).Sites
+}
+
+func bucketsOf(b appliancetest.AnyBox) bucket.Buckets {
+	return appliancetest.Module[*buckets.Module](b).Buckets
+}
+
+func servicesOf(b appliancetest.AnyBox) service.Registry {
+	return appliancetest.Module[*services.Module](b).Registry
+}
+
+func backupsOf(b appliancetest.AnyBox) *backup.Service {
+	return appliancetest.Module[*backups.Module](b).Service
+}
+
+func partnersOf(b appliancetest.AnyBox) *partner.Service {
+	return appliancetest.Module[*backups.Module](b).Partners
+}
+
+func organizerOf(b appliancetest.AnyBox) *organizer.Organizer {
+	return appliancetest.Module[*calendars.Module](b).Organizer
+}
+
+func photoLibraryOf(b appliancetest.AnyBox) *photolib.Library {
+	return appliancetest.Module[*photos.Module](b).Library
+}
+
+func shareLinksOf(b appliancetest.AnyBox) *sharelink.Manager {
+	return appliancetest.Module[*sharing.Module](b).Links
+}
+
+func handoverManagerOf(b appliancetest.AnyBox) *handover.Manager {
+	return appliancetest.Module[*handovers.Module](b).Manager
+}
+
+func mergeCoordinatorOf(b appliancetest.AnyBox) *circlemerge.Coordinator {
+	return appliancetest.Module[*merges.Module](b).Coordinator
+}
+
+func splitManagerOf(b appliancetest.AnyBox) *circlesplit.Manager {
+	return appliancetest.Module[*splits.Module](b).Manager
+}
+
+func drillRunnerOf(b appliancetest.AnyBox) *drill.Runner {
+	return appliancetest.Module[*maintenance.Module](b).Drills
+}
+
+func nextcloudOf(b appliancetest.AnyBox) *nextcloud.Frontend {
+	return appliancetest.Module[*apps.Module](b).Frontend
+}

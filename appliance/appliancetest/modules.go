@@ -1,0 +1,21 @@
+package appliancetest
+
+import (
+	"fmt"
+	"reflect"
+
+	"redhen/appliance/core"
+)
+
+// AnyBox is a running [Box], or a value that embeds one.
+type AnyBox interface{ Modules() []core.Module }
+
+// Module returns the feature of a running box that has the type T. It panics if there is none.
+func Module[T core.Module](b AnyBox) T {
+	for _, m := range b.Modules() {
+		if found, ok := m.(T); ok {
+			return found
+		}
+	}
+	panic(fmt.Sprintf("appliancetest: the box has no feature of type %v", reflect.TypeFor[T]()))
+}

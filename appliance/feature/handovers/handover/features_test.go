@@ -1,0 +1,25 @@
+//go:build !race || long
+
+package handover_test
+
+import (
+	"testing"
+
+	"redhen/appliance"
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/core"
+	"redhen/appliance/feature/handovers"
+	"redhen/appliance/feature/handovers/handover"
+)
+
+// newSimulation returns a simulated network whose boxes have all features, unless cfg names others.
+func newSimulation(t testing.TB, cfg appliancetest.Config) *appliancetest.Env {
+	if cfg.Features == nil {
+		cfg.Features = func(*appliancetest.Box) core.FeatureList { return appliance.Features(appliance.Options{}) }
+	}
+	return appliancetest.New(t, cfg)
+}
+
+func handoverManagerOf(b appliancetest.AnyBox) *handover.Manager {
+	return appliancetest.Module[*handovers.Module](b).Manager
+}

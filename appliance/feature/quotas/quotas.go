@@ -1,0 +1,12 @@
+package quotas
+
+import "redhen/appliance/core"
+
+// New returns the feature.
+func New(c *core.Core) *core.Feature {
+	return &core.Feature{
+		Name:       "quotas",
+		Operations: TrafficCaps{Tracker: c.Traffic}.Operations(),
+		Pages:      core.PagesOf(&Pages{Circle: c.Circle, StatusReporter: c.Status}),
+	}
+}

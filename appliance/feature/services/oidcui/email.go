@@ -1,0 +1,95 @@
+package oidcui
+
+import (
+	"slices"
+
+	"redhen/appliance/feature/services/email"
+	"redhen/appliance/feature/services/service"
+	"redhen/appliance/feature/sitehost/siteloginui"
+	"redhen/appliance/frontend/page"
+	"redhen/provision/ident"
+)
+
+const emailPath = siteloginui.ServiceEmailPath
+
+// EmailPages serves the page on which users choose the email address that each service sees.
+type EmailPages struct {
+	Services  service.Registry
+	Addresses *email.Addresses
+}
+
+// Routes returns the handlers of the page. They need the templates of the function [Routes].
+func (p EmailPages) Routes() page.Routes {
+	return page.Routes{MenuEntry: p.menuEntry, Authenticated: map[string]page.Handler{
+		"GET " + emailPath:        func(q *page.Request) error { return p.render(q, q.NewForm()) },
+		"POST " + emailPath:       page.WithCommitTimeout(page.WithForm(p.handleChange)),
+		"GET " + email.VerifyPath: page.WithCommitTimeout(p.handleVerify),
+	}}
+}
+
+func (p EmailPages) menuEntry(q *page.Request) (page.MenuEntry, bool) {
+	list, _, _ := p.servicesOf(q.UserSession.Account) // on error there is no entry
+	return page.MenuEntry{Path: emailPath, Label: q.Translate("oidc.email"), Icon: "services", IsAdvanced: true}, len(list) > 0
+}
+
+// servicesOf returns the services that a user can log in to or has given an address, and those addresses.
+func (p EmailPages) servicesOf(user ident.AccountID) ([]service.Service, map[ident.ShardID]string, error) {
+	chosen, err := p.Addresses.Chosen(user)
+	if err != nil {
+		return nil, nil, err
+	}
+	list, err := p.Services.List()
+	return slices.DeleteFunc(list, func(s service.Service) bool {
+		return chosen[s.ID] == "" && (!s.DeletedAt.IsZero() || !s.IsVisibleTo(user))
+	}), chosen, err
+}
+
+func (p EmailPages) render(q *page.Request, f *page.Form) error {
+	list, chosen, err := p.servicesOf(q.UserSession.Account)
+	if err != nil {
+		return err
+	}
+	body := struct {
+		Services              []service.Service
+		Chosen                map[ident.ShardID]string
+		Selected              string
+		CanSendMail, IsKeeper bool
+	}{list, chosen, q.R.FormValue("service"), p.Addresses.CanSendMail(), q.IsKeeper()}
+	return q.Render("service-email", page.Page{Title: q.Translate("oidc.email"), ActiveTab: "more", Form: f, Body: body})
+}
+
+// change calls fn for the service that the request names, and shows the result.
+func (p EmailPages) change(q *page.Request, f *page.Form, fn func(service.Service) (isSent bool, err error)) error {
+	list, _, err := p.servicesOf(q.UserSession.Account)
+	i := slices.IndexFunc(list, func(s service.Service) bool { return s.Name == q.R.FormValue("service") })
+	if err != nil || i < 0 {
+		f.Error = q.Translate("oidc.email.unknown")
+		return p.render(q, f)
+	}
+	switch isSent, err := fn(list[i]); {
+	case err != nil:
+		if !f.SetError(err, "mail") {
+			f.Error = q.ErrorMessage(err)
+		}
+		return p.render(q, f)
+	case isSent:
+		return q.RedirectWithMessage(emailPath, q.Translate("oidc.email.sent"))
+	}
+	return q.RedirectWithMessage(emailPath, q.Translate("oidc.email.saved", "service", list[i].Name))
+}
+
+func (p EmailPages) handleChange(q *page.Request, f *page.Form) error {
+	return p.change(q, f, func(s service.Service) (bool, error) {
+		if f.Get("do") == "default" {
+			return false, p.Addresses.UseDefault(q.R.Context(), q.UserSession.Account, s)
+		}
+		return p.Addresses.Choose(q.R.Context(), q.UserSession, s, f.Get("mail"))
+	})
+}
+
+// handleVerify can act on a GET request, because the link works only for the user who requested it.
+func (p EmailPages) handleVerify(q *page.Request) error {
+	return p.change(q, q.NewForm(), func(s service.Service) (bool, error) {
+		return false, p.Addresses.Verify(q.R.Context(), q.UserSession.Account, s, q.R.FormValue("address"), q.R.FormValue("ticket"))
+	})
+}

@@ -1,0 +1,36 @@
+//go:build long
+
+package access_test
+
+import (
+	"testing"
+
+	"redhen/appliance"
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/core"
+	"redhen/appliance/feature/sharing"
+	"redhen/appliance/feature/sharing/sharelink"
+	"redhen/appliance/feature/sitehost"
+	"redhen/appliance/feature/sitehost/access"
+	"redhen/appliance/feature/sitehost/site"
+)
+
+// newSimulation returns a simulated network whose boxes have all features, unless cfg names others.
+func newSimulation(t testing.TB, cfg appliancetest.Config) *appliancetest.Env {
+	if cfg.Features == nil {
+		cfg.Features = func(*appliancetest.Box) core.FeatureList { return appliance.Features(appliance.Options{}) }
+	}
+	return appliancetest.New(t, cfg)
+}
+
+func sitesOf(b appliancetest.AnyBox) site.Sites {
+	return appliancetest.Module[*sitehost.Module](b).Sites
+}
+
+func shareLinksOf(b appliancetest.AnyBox) *sharelink.Manager {
+	return appliancetest.Module[*sharing.Module](b).Links
+}
+
+func siteGateOf(b appliancetest.AnyBox) *access.Gate {
+	return appliancetest.Module[*sitehost.Module](b).Gate
+}

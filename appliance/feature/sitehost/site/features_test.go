@@ -1,0 +1,25 @@
+//go:build long
+
+package site_test
+
+import (
+	"testing"
+
+	"redhen/appliance"
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/core"
+	"redhen/appliance/feature/sitehost"
+	"redhen/appliance/feature/sitehost/site"
+)
+
+// newSimulation returns a simulated network whose boxes have all features, unless cfg names others.
+func newSimulation(t testing.TB, cfg appliancetest.Config) *appliancetest.Env {
+	if cfg.Features == nil {
+		cfg.Features = func(*appliancetest.Box) core.FeatureList { return appliance.Features(appliance.Options{}) }
+	}
+	return appliancetest.New(t, cfg)
+}
+
+func sitesOf(b appliancetest.AnyBox) site.Sites {
+	return appliancetest.Module[*sitehost.Module](b).Sites
+}

@@ -1,0 +1,37 @@
+//go:build !race || long
+
+package main
+
+import (
+	"testing"
+
+	"redhen/appliance"
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/core"
+	"redhen/appliance/feature/albums"
+	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/buckets"
+	"redhen/appliance/feature/buckets/bucket"
+	"redhen/appliance/feature/calendars"
+	"redhen/appliance/feature/calendars/organizer"
+)
+
+// newSimulation returns a simulated network whose boxes have all features, unless cfg names others.
+func newSimulation(t testing.TB, cfg appliancetest.Config) *appliancetest.Env {
+	if cfg.Features == nil {
+		cfg.Features = func(*appliancetest.Box) core.FeatureList { return appliance.Features(appliance.Options{}) }
+	}
+	return appliancetest.New(t, cfg)
+}
+
+func albumsOf(b appliancetest.AnyBox) album.Albums {
+	return appliancetest.Module[*albums.Module](b).Albums
+}
+
+func bucketsOf(b appliancetest.AnyBox) bucket.Buckets {
+	return appliancetest.Module[*buckets.Module](b).Buckets
+}
+
+func organizerOf(b appliancetest.AnyBox) *organizer.Organizer {
+	return appliancetest.Module[*calendars.Module](b).Organizer
+}
