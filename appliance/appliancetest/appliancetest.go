@@ -176,7 +176,7 @@ func (b *Box) Start() {
 	if b.env.cfg.ModifyConfig != nil {
 		b.env.cfg.ModifyConfig(b, &cfg)
 	}
-	withFeatures := boot.Config{Config: cfg, Features: b.env.cfg.Features(b)}
+	withFeatures := boot.Config{Config: cfg, Features: withMessages(b.env.cfg.Features(b))}
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	replayCtx, endReplay := context.WithTimeout(ctx, logReplayTimeout)

@@ -18,7 +18,7 @@ func TestMessages_NameAlternativeToWaitingForHouse(t *testing.T) {
 		"circle.lost.text": "it is on the page that reports a box as lost",
 	}
 	found := 0
-	for key, text := range English().messages {
+	for key, text := range English().messages() {
 		// A fault is no refusal, and has its advice in another message.
 		if !waits.MatchString(text) || strings.HasPrefix(key, "fault.") || exceptions[key] != "" {
 			continue

@@ -1,13 +1,13 @@
-// Package i18n holds all user-visible messages and looks them up by key. Each language has a folder
-// with one file per subject.
+// Package i18n looks up user-visible messages by key. Each language has a folder with one file per
+// subject. This package has the messages of the core and those that independent features share. A
+// feature has its own in appliance/feature/NAME/messages; see [AddMessages].
 //
-// To add a language, add a folder next to en. Nothing else is needed: the language is offered as
-// soon as the folder exists, and the tests report which messages it lacks.
+// To add a language, add a folder next to each folder named en. Nothing else is needed: the language
+// is offered as soon as this package has its folder, and the tests report which messages it lacks.
 package i18n
 
 import (
 	"context"
-	"embed"
 	"fmt"
 	"iter"
 	"maps"
@@ -15,7 +15,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/text/feature/plural"
@@ -24,87 +24,26 @@ import (
 	"redhen/provision/text/collation"
 )
 
-//go:embed */*.txt
-var messageFiles embed.FS
-
-// Translator holds all messages of one language. It is immutable. A nil *Translator translates to
-// English.
+// Translator holds all messages of one language. It is safe for concurrent use. A nil *Translator
+// translates to English.
 type Translator struct {
 	lang     string
 	tag      language.Tag
-	messages map[string]string
-	fallback *Translator // supplies missing messages; may be nil
+	loader   atomic.Pointer[func() map[string]string] // replaced when messages are added
+	fallback *Translator                              // supplies missing messages; may be nil
 }
 
 // English returns the English translator, which has every message.
-func English() *Translator { return loadLanguages()[0] }
+func English() *Translator { return programCatalog.languages[0] }
 
 // Languages returns the translators of all languages. English comes first, and the others are
 // sorted by language code.
-func Languages() []*Translator { return slices.Clone(loadLanguages()) }
+func Languages() []*Translator { return slices.Clone(programCatalog.languages) }
 
-// loadLanguages parses the embedded message files once. It panics if they are invalid, because that
-// is a bug in the program.
-var loadLanguages = sync.OnceValue(func() []*Translator {
-	english := mustLoadLanguage("en")
-	list := []*Translator{english}
-	names, err := messageFiles.ReadDir(".")
-	if err != nil {
-		panic(err)
-	}
-	for _, f := range names {
-		if lang := f.Name(); lang != "en" {
-			tr := mustLoadLanguage(lang)
-			tr.fallback = english
-			list = append(list, tr)
-		}
-	}
-	return list
-})
+// messages returns this language's own messages by key. The caller must not modify them.
+func (tr *Translator) messages() map[string]string { return (*tr.loader.Load())() }
 
-func mustLoadLanguage(lang string) *Translator {
-	tr, err := Parse(lang, readMessageFiles(lang))
-	if err != nil {
-		panic(err)
-	}
-	return tr
-}
-
-// readMessageFiles returns the concatenated content of all message files of a language.
-func readMessageFiles(lang string) string {
-	subjects, err := messageFiles.ReadDir(lang)
-	if err != nil {
-		panic(err)
-	}
-	var content strings.Builder
-	for _, f := range subjects {
-		b, err := messageFiles.ReadFile(lang + "/" + f.Name())
-		if err != nil {
-			panic(err)
-		}
-		content.Write(b)
-		content.WriteByte('\n')
-	}
-	return content.String()
-}
-
-// Parse parses a message file with lines of the form "key = text". A line that starts with # is a
-// comment. The argument lang is the language code, such as "en".
-func Parse(lang, file string) (*Translator, error) {
-	tr := &Translator{lang: lang, tag: language.Make(lang), messages: map[string]string{}}
-	for i, line := range strings.Split(file, "\n") {
-		line = strings.TrimSpace(line)
-		if line == "" || strings.HasPrefix(line, "#") {
-			continue
-		}
-		key, text, ok := strings.Cut(line, " = ")
-		if _, duplicate := tr.messages[key]; !ok || duplicate {
-			return nil, fmt.Errorf("i18n: messages for %s, line %d: %q", lang, i+1, line)
-		}
-		tr.messages[key] = text
-	}
-	return tr, nil
-}
+func (tr *Translator) setLoader(load func() map[string]string) { tr.loader.Store(&load) }
 
 // Lang returns the language code.
 func (tr *Translator) Lang() string { return tr.orEnglish().lang }
@@ -123,7 +62,7 @@ func (tr *Translator) HasMessage(key string) bool {
 }
 
 // Keys returns the keys of this language's own messages, in no particular order.
-func (tr *Translator) Keys() iter.Seq[string] { return maps.Keys(tr.orEnglish().messages) }
+func (tr *Translator) Keys() iter.Seq[string] { return maps.Keys(tr.orEnglish().messages()) }
 
 // noPluralCount is passed as the number that selects a plural form when a message has no plural forms.
 const noPluralCount = -1
@@ -132,10 +71,11 @@ const noPluralCount = -1
 // then its fallbacks.
 func (tr *Translator) lookup(key string, n int) (string, bool) {
 	for tr = tr.orEnglish(); tr != nil; tr = tr.fallback {
-		if text, ok := tr.messages[key+tr.pluralSuffix(n)]; ok {
+		messages := tr.messages()
+		if text, ok := messages[key+tr.pluralSuffix(n)]; ok {
 			return text, true
 		}
-		if text, ok := tr.messages[key]; ok {
+		if text, ok := messages[key]; ok {
 			return text, true
 		}
 	}
@@ -247,7 +187,7 @@ func (tr *Translator) FormatWaitTime(d time.Duration) string {
 
 // ForLanguage returns the translator for a language code, or nil if there is none.
 func ForLanguage(lang string) *Translator {
-	for _, tr := range loadLanguages() {
+	for _, tr := range programCatalog.languages {
 		if tr.lang == lang {
 			return tr
 		}
@@ -259,7 +199,7 @@ func ForLanguage(lang string) *Translator {
 // its two-letter code. It returns English if that language is not available.
 func ForCountry(country string) *Translator {
 	base, _ := language.Make("und-" + country).Base()
-	return MatchAcceptLanguage(base.String(), loadLanguages())
+	return MatchAcceptLanguage(base.String(), programCatalog.languages)
 }
 
 // LanguageCookie is the name of the cookie in which a browser stores the language that the user

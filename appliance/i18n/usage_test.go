@@ -98,12 +98,12 @@ func TestMessages_CoverErrorCodes(t *testing.T) {
 // package apiserver pin the others.
 func TestRefusals_KeepReleasedCodes(t *testing.T) {
 	for dir, released := range map[string]string{
-		"circle":             "other-box-first other-box-away",
-		"circle/circlesplit": "not-out away without same-moment on-trial old-box apart too-few all left which no-choice not-signed nobody-takes",
-		"circle/handover":    "old-box not-yours yours offered claimed wordless bare over helper not-asked word own-box counts set-again",
-		"frontend/gateway":   "name",
-		"public/domain":      "name",
-		"public/trafficcap":  "too-small bad-day update-first",
+		"circle":                     "other-box-first other-box-away",
+		"feature/splits/circlesplit": "not-out away without same-moment on-trial old-box apart too-few all left which no-choice not-signed nobody-takes",
+		"feature/handovers/handover": "old-box not-yours yours offered claimed wordless bare over helper not-asked word own-box counts set-again",
+		"frontend/gateway":           "name",
+		"public/domain":              "name",
+		"public/trafficcap":          "too-small bad-day update-first",
 	} {
 		codes := grepConstants(t, "../"+dir+"/*.go", `i18n\.(?:Refusal|Conflict)\("([a-z-]+)"`)
 		for code := range strings.FieldsSeq(released) {
