@@ -8,6 +8,7 @@ import (
 
 	"redhen/appliance/core"
 	"redhen/appliance/frontend/api/ops"
+	"redhen/appliance/frontend/dav"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/screen"
 	"redhen/appliance/frontend/web"
@@ -32,7 +33,6 @@ func (a *Appliance) openFeatures() error {
 	if a.cfg.Features.New != nil {
 		a.modules = a.cfg.Features.New(c)
 	}
-	a.frontends.pendingModules = a.modules
 	a.features.set(a.modules)
 	a.operations.Add(a.coreOperations()...)
 	for _, f := range a.features.all() {
@@ -120,6 +120,13 @@ func (fs *features) mount(ctx context.Context, mux *http.ServeMux) {
 			f.Protocol.Mount(ctx, mux)
 		}
 	}
+}
+
+func (fs *features) davHooks() (hooks dav.Hooks) {
+	for _, f := range fs.all() {
+		hooks.Merge(f.Protocol.WebDAV)
+	}
+	return hooks
 }
 
 // wrap puts the middleware of a stage in front of next.

@@ -47,12 +47,11 @@ const (
 // frontends serves the local API and the network. It implements [core.Frontends].
 type frontends struct {
 	*machine
-	core           *core.Core
-	condition      *condition
-	names          localNames
-	features       *features
-	operations     *ops.Registry
-	pendingModules []core.Module
+	core       *core.Core
+	condition  *condition
+	names      localNames
+	features   *features
+	operations *ops.Registry
 
 	webServer *web.Server    // nil if HTTP is disabled
 	routes    *http.ServeMux // set when serving begins; HTTP and HTTPS have the same routes
@@ -118,15 +117,14 @@ func (f *frontends) newNetworkHandler(ctx context.Context) http.Handler {
 }
 
 func (f *frontends) newDAVHandler() http.Handler {
-	cfg := dav.Config{
+	return dav.NewHandler(dav.Config{
 		Auth:                f.newPasswordAuthenticator(),
 		SpaceProvider:       f.core.Spaces,
+		Hooks:               f.features.davHooks(),
 		LanguagePrefs:       f.core.Languages,
 		Logger:              f.log,
 		IsCircleStateBehind: func() bool { return f.core.Node.IsBehind(ident.CircleShard) },
-	}
-	addPendingDAV(f.pendingModules, &cfg)
-	return dav.NewHandler(cfg)
+	})
 }
 
 // newRoutes returns the routes of WebDAV, the features' protocols, the API and the pages.

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 
+	"redhen/appliance/frontend/dav"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
 )
@@ -19,6 +20,8 @@ type Protocol struct {
 	Middleware map[Stage]func(next http.Handler) http.Handler
 	// IsAppRequest selects the requests of programs that cannot follow a redirect to another name.
 	IsAppRequest func(*http.Request) bool
+	// WebDAV extends the WebDAV server at /dav/. One feature at most sets each hook.
+	WebDAV dav.Hooks
 }
 
 // Stage is a place in the chain of handlers. A request passes the stages in the order of their

@@ -10,6 +10,7 @@ import (
 	"redhen/appliance/core"
 	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/dav"
 	"redhen/provision/ident"
 )
 
@@ -34,11 +35,23 @@ func New(c *core.Core) *Module {
 	return &Module{Albums: albums, Reactions: album.NewReactionStore(albums, time.Now), Feature: core.Feature{
 		Name:       "albums",
 		SpaceRules: spaceprovider.Rules{Albums: spaceRules{albums, c.Spaces}},
+		Protocol:   core.Protocol{WebDAV: dav.Hooks{ListAlbums: rootFolders(albums)}},
 		Workers: []core.Worker{
 			{Name: "album copies", Run: follower.Run},
 			{Name: "shared folders", Run: func(ctx context.Context) error { return c.Spaces.WatchShares(ctx, c.Log) }},
 		},
 	}}
+}
+
+// rootFolders returns the function that lists a user's albums as WebDAV folders.
+func rootFolders(albums album.Albums) func(ident.AccountID) ([]dav.RootFolder, error) {
+	return func(user ident.AccountID) (folders []dav.RootFolder, _ error) {
+		all, err := albums.ListForUser(user)
+		for _, a := range all {
+			folders = append(folders, dav.RootFolder{Name: a.FolderName, SpaceName: a.SpaceName, CreatedAt: a.CreatedAt})
+		}
+		return folders, err
+	}
 }
 
 // spaceRules implements [spaceprovider.AlbumRules].

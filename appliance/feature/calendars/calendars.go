@@ -7,6 +7,8 @@ import (
 
 	"redhen/appliance/core"
 	"redhen/appliance/feature/calendars/organizer"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/dav"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -23,7 +25,9 @@ func New(c *core.Core) *Module {
 	o.TempDir = c.DataDir
 	o.Circle = organizerCircle{c.Spaces, c.Node}
 	o.OnEditConflict = func(ctx context.Context, who ident.AccountID, title string) { logEditConflict(ctx, c, who, title) }
-	return &Module{Organizer: o, Feature: core.Feature{Name: "calendars"}}
+	m := &Module{Organizer: o, Feature: core.Feature{Name: "calendars"}}
+	m.Protocol.WebDAV.Guard = func(files *space.FS) dav.FileGuard { return o.FileGuard(files) }
+	return m
 }
 
 // logEditConflict records in the event log that two edits of an item were both kept.

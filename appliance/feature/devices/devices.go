@@ -11,6 +11,7 @@ import (
 	"redhen/appliance/feature/devices/connectui"
 	"redhen/appliance/feature/devices/device"
 	"redhen/appliance/feature/files"
+	"redhen/appliance/frontend/dav"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/rules"
 	"redhen/provision/ident"
@@ -40,9 +41,12 @@ func New(c *core.Core, browser *files.Module) *Module {
 		DescribeUploadReaders: browser.FilePages.DescribeUploadReaders,
 	}
 	m.Feature = core.Feature{
-		Name:             "devices",
-		Workers:          []core.Worker{{Name: "device status", Run: m.Tracker.Run}},
-		Protocol:         core.Protocol{Middleware: map[core.Stage]func(http.Handler) http.Handler{core.StageDevices: m.Tracker.Middleware}},
+		Name:    "devices",
+		Workers: []core.Worker{{Name: "device status", Run: m.Tracker.Run}},
+		Protocol: core.Protocol{
+			Middleware: map[core.Stage]func(http.Handler) http.Handler{core.StageDevices: m.Tracker.Middleware},
+			WebDAV:     dav.Hooks{Uploads: device.UploadObserver{}},
+		},
 		OnNewAppPassword: m.Tracker.SetDeletesPhotos,
 		SpaceRules:       spaceprovider.Rules{BeforePurge: m.rememberPurged},
 		Health:           core.Health{AddAlertFacts: func(f *rules.Facts) { f.StoppedDevices = m.Tracker.StoppedDevices() }},

@@ -14,6 +14,7 @@ import (
 	"redhen/appliance/feature/sitehost/site"
 	"redhen/appliance/feature/sitehost/siteloginui"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/dav"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/public/shaper"
 	"redhen/provision/ident"
@@ -56,6 +57,7 @@ func New(c *core.Core, links *sharing.Module) *Module {
 		Name:        "sitehost",
 		SpaceRules:  spaceprovider.Rules{Sites: spaceRules{m.Sites}},
 		HostedSites: hostedSites{m.Hostnames, m},
+		Protocol:    core.Protocol{WebDAV: dav.Hooks{Sites: siteFolders{m.Sites}}},
 	}
 	if c.Config.ServesHTTP() {
 		m.Gate = m.newGate(c, links.Links)

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
 	"redhen/appliance/frontend/page/pagetest"
@@ -21,8 +20,8 @@ func (fakeAlbums) SpaceNames(context.Context, ident.AccountID) ([]string, error)
 	return []string{"anna"}, nil
 }
 
-func (fakeAlbums) ListForUser(ident.AccountID) ([]album.Album, error) {
-	return []album.Album{{SpaceName: "album.1", FolderName: "Hochzeit & Fest"}, {SpaceName: "album.2", FolderName: "Garden"}}, nil
+func (fakeAlbums) ListForUser(ident.AccountID) ([]RootFolder, error) {
+	return []RootFolder{{SpaceName: "album.1", Name: "Hochzeit & Fest"}, {SpaceName: "album.2", Name: "Garden"}}, nil
 }
 
 func (f fakeAlbums) Space(ctx context.Context, a ident.AccountID, name string) (*space.FS, error) {
@@ -36,7 +35,7 @@ func (f fakeAlbums) Space(ctx context.Context, a ident.AccountID, name string) (
 // album.
 func newServerWithAlbums(t *testing.T) (d *testServer, otherUsersView *space.FS) {
 	all := fakeAlbums{fakeSpaces{"anna": spacetest.New(t), "album.1": spacetest.New(t), "album.2": spacetest.New(t)}}
-	d = startTestServer(t, all.fakeSpaces["anna"], Config{Auth: NewPasswordAuthenticator(fakeCredentials{}, testRealm, nil), SpaceProvider: all, AlbumLister: all})
+	d = startTestServer(t, all.fakeSpaces["anna"], Config{Auth: NewPasswordAuthenticator(fakeCredentials{}, testRealm, nil), SpaceProvider: all, Hooks: Hooks{ListAlbums: all.ListForUser}})
 	d.url = strings.TrimSuffix(d.url, "/anna")
 	addOtherUsersFile := func(name string) *space.FS {
 		fs := space.New(space.Config{Store: all.fakeSpaces[name], Account: "bela"})

@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"redhen/appliance/account/langpref"
-	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/files/space"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
@@ -69,15 +68,8 @@ type Config struct {
 	// Auth and SpaceProvider are required.
 	Auth          Authenticator
 	SpaceProvider SpaceProvider
-	// AlbumLister lists the albums that appear in /dav/ next to the user's own spaces. The files of an
-	// album are opened through the SpaceProvider field. Nil means that there are no albums.
-	AlbumLister AlbumLister
-	// SiteLister lists the hosted websites, which appear as folders to their editors. Nil means that
-	// there are no sites.
-	SiteLister SiteLister
-	// Organizer identifies calendars and address books, which WebDAV clients must not change. If it
-	// is nil, they are ordinary files.
-	Organizer *organizer.Organizer
+	// Hooks holds what features add.
+	Hooks
 	// LanguagePrefs holds the languages that users have chosen. If it is nil, the client's request
 	// determines the language.
 	LanguagePrefs *langpref.Store

@@ -4,16 +4,7 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"redhen/appliance/feature/albums/album"
-	"redhen/appliance/feature/sitehost/site"
 )
-
-// SiteLister finds the websites of the circle. [site.Sites] implements it.
-type SiteLister interface {
-	List() ([]site.Site, error)
-	ByName(name string) (site.Site, error)
-}
 
 // albumOrSiteFolder is an album or a website that appears as a top-level folder in /dav/.
 type albumOrSiteFolder struct {
@@ -27,22 +18,18 @@ type albumOrSiteFolder struct {
 // suffix. Otherwise a client that writes to an existing folder could suddenly be writing to a
 // different space.
 func (rs *requestState) listSharedFolders() (all []albumOrSiteFolder, err error) {
-	var albums []album.Album
-	var sites []site.Site
-	if rs.handler.cfg.AlbumLister != nil {
-		albums, err = rs.handler.cfg.AlbumLister.ListForUser(rs.account)
+	var albums, sites []RootFolder
+	if rs.handler.cfg.ListAlbums != nil {
+		albums, err = rs.handler.cfg.ListAlbums(rs.account)
 	}
-	if rs.handler.cfg.SiteLister != nil && err == nil {
-		sites, err = rs.handler.cfg.SiteLister.List()
+	if rs.handler.cfg.Sites != nil && err == nil {
+		sites, err = rs.handler.cfg.Sites.ListEditable(rs.account)
 	}
 	for _, a := range albums {
-		all = append(all, albumOrSiteFolder{a.FolderName, a.SpaceName, a.CreatedAt, false})
+		all = append(all, albumOrSiteFolder{a.Name, a.SpaceName, a.CreatedAt, false})
 	}
 	for _, s := range sites {
-		if !s.HasEditor(rs.account) || !s.DeletedAt.IsZero() {
-			continue
-		}
-		siteFolder := albumOrSiteFolder{s.Name, s.Name, s.CreatedAt, true}
+		siteFolder := albumOrSiteFolder{s.Name, s.SpaceName, s.CreatedAt, true}
 		if i := slices.IndexFunc(all, func(a albumOrSiteFolder) bool { return strings.EqualFold(a.folderName, s.Name) }); i >= 0 && all[i].createdAt.After(s.CreatedAt) {
 			all[i].folderName += " (album)"
 		} else if i >= 0 {
@@ -54,9 +41,6 @@ func (rs *requestState) listSharedFolders() (all []albumOrSiteFolder, err error)
 }
 
 func (rs *requestState) isSiteName(name string) bool {
-	if rs.handler.cfg.SiteLister == nil {
-		return false
-	}
-	_, err := rs.handler.cfg.SiteLister.ByName(name)
-	return err == nil
+	sites := rs.handler.cfg.Sites
+	return sites != nil && sites.IsSiteName(name)
 }

@@ -1,41 +1,62 @@
 package dav
 
 import (
-	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/files/space"
 	"redhen/raftnode/storage/manifest"
 )
 
-// calendarGuard returns the guard for the calendars and address books in the space of loc.
-func (rs *requestState) calendarGuard(loc location) organizer.FileGuard {
-	if loc.isAlbum || loc.isSite {
-		return organizer.FileGuard{}
+// guardOf returns the guard for the space of loc, or nil if nothing in that space is protected.
+func (rs *requestState) guardOf(loc location) FileGuard {
+	if loc.isAlbum || loc.isSite || rs.handler.cfg.Guard == nil {
+		return nil
 	}
-	return rs.handler.cfg.Organizer.FileGuard(loc.fs)
+	return rs.handler.cfg.Guard(loc.fs)
 }
 
-// checkNotCalendarData returns an error if loc is, or contains, a calendar or an address book.
-func (rs *requestState) checkNotCalendarData(loc location) error {
-	return rs.calendarGuard(loc).CheckChange(rs.r.Context(), loc.path)
+// checkNotProtected returns an error if loc is, or contains, a protected folder.
+func (rs *requestState) checkNotProtected(loc location) error {
+	guard := rs.guardOf(loc)
+	if guard == nil {
+		return nil
+	}
+	return guard.CheckChange(rs.r.Context(), loc.path)
 }
 
-// checkCalendarDestination returns an error if a COPY or MOVE would overwrite a calendar or an
-// address book, or corrupt one of their items.
-func (rs *requestState) checkCalendarDestination(to location) error {
-	if err := rs.checkNotCalendarData(to); err != nil {
+// checkGuardedDeletion returns an error if a DELETE would remove a protected folder.
+func (rs *requestState) checkGuardedDeletion() error {
+	guard := rs.guardOf(rs.location)
+	if guard == nil {
+		return nil
+	}
+	if err := guard.UndoEmptying(rs.r.Context(), rs.path, rs.handler.cfg.Now()); err != nil {
 		return err
 	}
-	return rs.calendarGuard(to).CheckWriteFrom(rs.r.Context(), to.path, rs.fs, rs.path)
+	return guard.CheckChange(rs.r.Context(), rs.path)
 }
 
-// putStaged creates the requested file from staged content, unless that would corrupt or hide an
-// event or contact.
+// checkGuardedDestination returns an error if a COPY or MOVE would overwrite a protected folder, or
+// corrupt one of its items.
+func (rs *requestState) checkGuardedDestination(to location) error {
+	guard := rs.guardOf(to)
+	if guard == nil {
+		return nil
+	}
+	if err := guard.CheckChange(rs.r.Context(), to.path); err != nil {
+		return err
+	}
+	return guard.CheckWriteFrom(rs.r.Context(), to.path, rs.fs, rs.path)
+}
+
+// putStaged creates the requested file from staged content, unless that would corrupt or hide a
+// protected item.
 func (rs *requestState) putStaged(c manifest.Content, opt space.PutOptions) (space.WriteResult, error) {
 	ctx := rs.r.Context()
-	content := rs.fs.OpenStaged(ctx, c)
-	defer content.Close()
-	if err := rs.calendarGuard(rs.location).CheckWrite(ctx, rs.path, content, c.Size); err != nil {
-		return space.WriteResult{}, err
+	if guard := rs.guardOf(rs.location); guard != nil {
+		content := rs.fs.OpenStaged(ctx, c)
+		defer content.Close()
+		if err := guard.CheckWrite(ctx, rs.path, content, c.Size); err != nil {
+			return space.WriteResult{}, err
+		}
 	}
 	return rs.fs.PutStaged(ctx, rs.path, c, opt)
 }

@@ -5,15 +5,8 @@ import (
 	"net/http"
 	"slices"
 
-	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/files/space"
-	"redhen/provision/ident"
 )
-
-// AlbumLister lists the albums and shared folders of a user. [album.Albums] implements it.
-type AlbumLister interface {
-	ListForUser(ident.AccountID) ([]album.Album, error)
-}
 
 // errAlbumRootProtected rejects deleting or moving the root folder of a shared album over WebDAV. A
 // mistake in one user's file manager must not remove the album for all its users.

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/feature/devices/device"
 	"redhen/appliance/files/space"
 )
 
@@ -22,7 +21,7 @@ func (rs *requestState) handlePut() error {
 	}
 	expected, _ := strconv.ParseInt(rs.r.Header.Get("X-Expected-Entity-Length"), 10, 64) // the only length that the macOS Finder sends
 	return rs.storeFile(func(opt space.PutOptions) (space.WriteResult, error) {
-		if !rs.calendarGuard(rs.location).MayBeItem(rs.path) {
+		if guard := rs.guardOf(rs.location); guard == nil || !guard.MayBeItem(rs.path) {
 			return rs.fs.Put(rs.r.Context(), rs.path, space.WithSizeHint(rs.r.Body, expected), opt)
 		}
 		c, err := rs.fs.Stage(rs.r.Context(), space.WithSizeHint(rs.r.Body, max(expected, opt.Size)))
@@ -44,17 +43,18 @@ func (rs *requestState) storeFile(put func(space.PutOptions) (space.WriteResult,
 	if err := rs.checkPreconditions(writeTarget{path: rs.path, addsOrRemovesEntry: errors.Is(err, space.ErrNotFound)}); err != nil {
 		return err
 	}
-	if err := rs.checkNotCalendarData(rs.location); err != nil {
+	if err := rs.checkNotProtected(rs.location); err != nil {
 		return err
 	}
-	opt.PropsForNewFile = device.MarkIfDeleted(rs.r.Context(), rs.fs, rs.path)
-	opt.AcceptsRepeat = opt.MinCopies < 2 && device.DeletesUploads(rs.r.Context())
+	observer := rs.handler.cfg.Uploads
+	if observer != nil {
+		observer.BeforeUpload(rs.r.Context(), rs.fs, rs.path, &opt)
+	}
 	a, err := put(opt)
-	if err != nil {
-		return err
+	if err == nil && observer != nil {
+		err = observer.AfterUpload(rs.r.Context(), rs.fs, &a)
 	}
-	device.RecordUpload(rs.r.Context(), rs.fs, a.Info)
-	if err := device.ConfirmUpload(rs.r.Context(), rs.fs, &a); err != nil {
+	if err != nil {
 		return err
 	}
 	if !opt.ModTime.IsZero() {
@@ -141,10 +141,7 @@ func (rs *requestState) handleDelete() error {
 	if err := rs.checkPreconditions(writeTarget{path: rs.path, recursive: true, addsOrRemovesEntry: true}); err != nil {
 		return err
 	}
-	if err := rs.calendarGuard(rs.location).UndoEmptying(rs.r.Context(), rs.path, rs.handler.cfg.Now()); err != nil {
-		return err
-	}
-	if err := rs.checkNotCalendarData(rs.location); err != nil {
+	if err := rs.checkGuardedDeletion(); err != nil {
 		return err
 	}
 	a, err := rs.fs.Remove(rs.r.Context(), rs.path, opt)
@@ -178,9 +175,9 @@ func (rs *requestState) parseDestination() (to location, overwrite bool, err err
 
 // checkSourceAndDest checks the If header and the locks for a COPY or MOVE. sources are the source
 // paths that the request changes. The destination to counts as changed together with everything
-// below it, and must not be calendar or address book data.
+// below it, and must not be protected by a [FileGuard].
 func (rs *requestState) checkSourceAndDest(to location, sources ...writeTarget) error {
-	if err := rs.checkCalendarDestination(to); err != nil {
+	if err := rs.checkGuardedDestination(to); err != nil {
 		return err
 	}
 	dest := writeTarget{path: to.path, recursive: true, addsOrRemovesEntry: true}
@@ -243,7 +240,7 @@ func (rs *requestState) handleMove() error {
 	if err != nil {
 		return err
 	}
-	if err := rs.checkNotCalendarData(rs.location); err != nil {
+	if err := rs.checkNotProtected(rs.location); err != nil {
 		return err
 	}
 	if err := rs.checkSourceAndDest(to, writeTarget{path: rs.path, recursive: true, addsOrRemovesEntry: true}); err != nil {

@@ -25,6 +25,7 @@ import (
 	"redhen/appliance/feature/apps/nextcloud/syncguard"
 	"redhen/appliance/feature/calendars/caldav"
 	"redhen/appliance/feature/calendars/organizer"
+	"redhen/appliance/feature/devices/device"
 	"redhen/appliance/files/integrity"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/thumbnail"
@@ -127,7 +128,11 @@ func New(cfg Config) *Frontend {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Frontend{cfg: cfg, davHandler: dav.NewHandler(dav.Config{Organizer: cfg.Organizer, LanguagePrefs: cfg.LanguagePrefs, Now: cfg.Now, Logger: cfg.Logger}), caldavHandler: caldav.NewHandler(cfg.Organizer), chunkedUploads: chunked.New(cfg.UploadManager)}
+	hooks := dav.Hooks{
+		Guard:   func(files *space.FS) dav.FileGuard { return cfg.Organizer.FileGuard(files) },
+		Uploads: device.UploadObserver{},
+	}
+	return &Frontend{cfg: cfg, davHandler: dav.NewHandler(dav.Config{Hooks: hooks, LanguagePrefs: cfg.LanguagePrefs, Now: cfg.Now, Logger: cfg.Logger}), caldavHandler: caldav.NewHandler(cfg.Organizer), chunkedUploads: chunked.New(cfg.UploadManager)}
 }
 
 // Middleware returns a handler that serves the requests of apps and passes all other requests to
