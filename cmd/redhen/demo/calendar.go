@@ -45,3 +45,8 @@ func (d *demoCircle) addSampleEvents(ctx context.Context, now time.Time) error {
 	}
 	return nil
 }
+
+// calendarExtra returns the sample events.
+func (d *demoCircle) calendarExtra() extra {
+	return extra{add: func(ctx context.Context) error { return d.addSampleEvents(ctx, time.Now()) }}
+}

@@ -23,7 +23,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"redhen/appliance/feature/websites/siteapi"
 	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
@@ -57,7 +56,7 @@ type demoCircle struct {
 	Config
 	boxes         []*boxproc.Box
 	savedSettings savedSettings
-	sites         []siteapi.Site
+	extras        []extra
 }
 
 // savedSettings holds the values that stay the same when a demo is restarted in the same directory.
@@ -72,6 +71,7 @@ type savedSettings struct {
 // Run runs the demo until ctx is done. It leaves no process and no temporary directory behind.
 func Run(ctx context.Context, cfg Config) (err error) {
 	d := &demoCircle{Config: cfg}
+	d.extras = d.newExtras()
 	if d.Dir == "" {
 		if d.Dir, err = os.MkdirTemp("", "redhen-demo-"); err != nil {
 			return fmt.Errorf("demo: %w", err)
@@ -84,7 +84,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		err = d.setUpCircle(ctx)
 	}
 	if err == nil {
-		d.sites, err = siteapi.ListSites.Get(ctx, d.boxes[0].Client)
+		err = d.loadExtras(ctx)
 	}
 	if err != nil {
 		return d.reportFailure(ctx, err)
@@ -216,8 +216,9 @@ func (d *demoCircle) setUpCircle(ctx context.Context) error {
 	}
 	var group errgroup.Group
 	group.Go(func() error { return d.uploadSamples(ctx) })
-	group.Go(func() error { return d.publishSites(ctx) })
-	group.Go(func() error { return d.addSampleEvents(ctx, time.Now()) })
+	for _, e := range d.extras {
+		group.Go(func() error { return e.add(ctx) })
+	}
 	if err := errors.Join(group.Wait(), d.dismissSecurityNotices(ctx)); err != nil {
 		return err
 	}
@@ -311,10 +312,11 @@ func (d *demoCircle) verifyAllBoxes(ctx context.Context) error {
 		if got.String() != want.body {
 			return fmt.Errorf("demo: %s has different content at %s", want.path, houseName(i))
 		}
-		if err := d.verifySites(ctx, i); err != nil {
+		extras, err := d.verifyExtras(ctx, i)
+		if err != nil {
 			return err
 		}
-		fmt.Fprintf(d.Out, "read back at %s, with %d sites: %s\n", houseName(i), len(d.sites), d.boxes[i].URL())
+		fmt.Fprintf(d.Out, "read back at %s%s: %s\n", houseName(i), extras, d.boxes[i].URL())
 	}
 	return nil
 }
@@ -342,7 +344,7 @@ func (d *demoCircle) printInstructions() {
 	for i, b := range d.boxes {
 		fmt.Fprintf(w, "%-12s %s   (%s, process %d, %s)\n", houseName(i), d.boxURL(i), boxName(i), b.PID(), b.StateDir)
 	}
-	d.printSiteURLs()
+	d.printExtras()
 	last := len(d.boxes) - 1
 	if len(d.boxes) == 2 {
 		fmt.Fprintln(w, "\nWith two houses, writes in the first ten minutes may be acknowledged by one house and copied to the other later.")

@@ -22,6 +22,22 @@ import (
 
 const choirSiteTitle = "Choir"
 
+// siteExtra returns the sample websites.
+func (d *demoCircle) siteExtra() extra {
+	var sites []siteapi.Site
+	return extra{
+		add: d.publishSites,
+		load: func(ctx context.Context) (err error) {
+			sites, err = siteapi.ListSites.Get(ctx, d.boxes[0].Client)
+			return err
+		},
+		verify: func(ctx context.Context, box int) (string, error) {
+			return fmt.Sprintf("%d sites", len(sites)), d.verifySites(ctx, box, sites)
+		},
+		print: func() { d.printSiteURLs(sites) },
+	}
+}
+
 // publishSites publishes two sites as the demo user: a public site made from a template, and an app
 // for the circle.
 func (d *demoCircle) publishSites(ctx context.Context) error {
@@ -85,12 +101,12 @@ func choirSiteFiles() (fs.FS, error) {
 }
 
 // verifySites opens every site at one box as the demo user.
-func (d *demoCircle) verifySites(ctx context.Context, box int) error {
+func (d *demoCircle) verifySites(ctx context.Context, box int, sites []siteapi.Site) error {
 	robin, err := d.logIn(ctx, box, demoUserLogin)
 	if err != nil {
 		return err
 	}
-	for _, s := range d.sites {
+	for _, s := range sites {
 		finalPath, _, err := robin.sendForm(ctx, http.MethodGet, s.Path, nil)
 		if err != nil {
 			return err
@@ -103,8 +119,8 @@ func (d *demoCircle) verifySites(ctx context.Context, box int) error {
 }
 
 // printSiteURLs prints the URL of each site at each house.
-func (d *demoCircle) printSiteURLs() {
-	for _, s := range d.sites {
+func (d *demoCircle) printSiteURLs(sites []siteapi.Site) {
+	for _, s := range sites {
 		fmt.Fprintf(d.Out, "\nWebsite %s, visible to %s:\n", s.Title, map[bool]string{true: "everybody", false: "logged-in users"}[s.Audience == "everybody"])
 		for i := range d.boxes {
 			fmt.Fprintf(d.Out, "%-12s %s\n", houseName(i), strings.TrimSuffix(d.boxURL(i), "/")+s.Path)

@@ -47,7 +47,7 @@ type scenario struct {
 	writeLedger         *writeLedger
 	isolatedWriteLedger *writeLedger // writes made at a house while it could not reach any other house
 	albumActivity       *albumActivity
-	shoppingList        *shoppingList
+	featureWorkloads    []featureWorkload
 	startTime           time.Time
 
 	boxA, boxB, boxC, boxD *boxproc.Box // boxA is lost and boxD replaces it; nil if the box does not exist
@@ -131,7 +131,7 @@ func (s *scenario) printSeconds(name string, d time.Duration) {
 }
 
 // setUpThreeHouses creates the circle, has two more boxes join it, and adds the test user and the
-// shopping list.
+// data of the feature workloads.
 func (s *scenario) setUpThreeHouses(ctx context.Context) (err error) {
 	for _, one := range []struct {
 		box  **boxproc.Box
@@ -154,8 +154,11 @@ func (s *scenario) setUpThreeHouses(ctx context.Context) (err error) {
 	if err := s.runCLI(ctx, s.boxA, testPassword, nil, "account", "add", testUserLogin); err != nil {
 		return err
 	}
-	if err := s.publishShoppingList(ctx); err != nil {
-		return err
+	s.featureWorkloads = newFeatureWorkloads()
+	for _, w := range s.featureWorkloads {
+		if err := w.setUp(ctx, s); err != nil {
+			return err
+		}
 	}
 	if err := s.waitUntilHouseLossIsSurvivable(ctx, s.boxA, houseA.houseName, houseB.houseName, houseC.houseName); err != nil {
 		return err
@@ -182,10 +185,12 @@ func (s *scenario) destroyOneOfThreeHouses(ctx context.Context) error {
 		return err
 	}
 	s.printSeconds("fire_album_shown_after", time.Since(start))
-	if s.shoppingList, err = startShoppingList(ctx, s.albumActivity.keeperSessions, s.boxB); err != nil {
-		return err
+	for _, w := range s.featureWorkloads {
+		if err := w.start(ctx, s); err != nil {
+			return err
+		}
+		defer w.cancel()
 	}
-	defer s.shoppingList.stopClients()
 	start = time.Now()
 	up, err := s.startUpload(ctx, s.boxA)
 	if err != nil {
@@ -198,7 +203,9 @@ func (s *scenario) destroyOneOfThreeHouses(ctx context.Context) error {
 	reads := startReadWorkload(ctx, s.boxB, s.writeLedger, s.Seed)
 	defer reads.stop()
 	s.albumActivity.startPosting(ctx, s.boxB)
-	close(s.shoppingList.fireStarted)
+	for _, w := range s.featureWorkloads {
+		w.signalFire()
+	}
 	s.boxA.Kill()
 	fireTime := time.Now()
 	up.stop()
@@ -216,8 +223,10 @@ func (s *scenario) destroyOneOfThreeHouses(ctx context.Context) error {
 		return err
 	}
 	s.printSeconds("fire_all_read_at_one_box", time.Since(start))
-	if err := s.shoppingList.stopAndReport(ctx, s, fireTime); err != nil {
-		return err
+	for _, w := range s.featureWorkloads {
+		if err := w.stopAndReport(ctx, s, fireTime); err != nil {
+			return err
+		}
 	}
 	durable, singleCopy := s.writeLedger.countFilesByDurability()
 	s.printCount("fire_writes_kept_in_two_houses", durable, "writes")
@@ -309,7 +318,11 @@ func (s *scenario) replaceLostBox(ctx context.Context) (err error) {
 		}
 	}
 	s.printSeconds("fire_all_read_at_three_boxes", time.Since(start))
-	return errors.Join(s.verifyAlbumActivity(ctx), s.shoppingList.verifyItems(ctx, s, s.boxC, s.boxB, s.boxD))
+	errs := []error{s.verifyAlbumActivity(ctx)}
+	for _, w := range s.featureWorkloads {
+		errs = append(errs, w.verify(ctx, s, s.boxC, s.boxB, s.boxD))
+	}
+	return errors.Join(errs...)
 }
 
 // confirmReplacement has two keepers confirm that boxD replaces boxA.

@@ -57,9 +57,9 @@ type addedItem struct {
 	pageRequestedAt, pageLoadedAt, ackedAt time.Time // when the page was requested, when it had loaded, and when the write was acknowledged
 }
 
-// publishShoppingList publishes the shopping list app as a website through boxA, which the scenario
+// setUp publishes the shopping list app as a website through boxA, which the scenario
 // later kills. That makes boxA the Raft leader of the space that stores the website.
-func (s *scenario) publishShoppingList(ctx context.Context) error {
+func (*shoppingList) setUp(ctx context.Context, s *scenario) error {
 	files, err := templates.RenderFiles("shopping", shoppingListTitle, nil)
 	if err != nil {
 		return err
@@ -71,16 +71,17 @@ func (s *scenario) publishShoppingList(ctx context.Context) error {
 	return s.runCLI(ctx, s.boxA, testPassword, nil, "site", shoppingListSiteName, "--from", dir, "--as", testUserLogin)
 }
 
-// startShoppingList has the keepers add items to the shared shopping list until stopAndReport is
+// start has the keepers add items to the shared shopping list until stopAndReport is
 // called. The box that the scenario will kill should remain the Raft leader of the list's space,
 // but leadership moves to any box that is the only one writing. The keepers therefore take turns
-// until the kill. The keeper of the killed box then continues at the box survivor.
-func startShoppingList(ctx context.Context, keepers []keeperSession, survivor *boxproc.Box) (*shoppingList, error) {
-	sh := &shoppingList{survivingBox: survivor, fireStarted: make(chan struct{})}
-	for _, k := range keepers {
+// until the kill. The keeper of the killed box then continues at boxB.
+func (sh *shoppingList) start(ctx context.Context, s *scenario) error {
+	sh.survivingBox = s.boxB
+	sh.fireStarted = make(chan struct{})
+	for _, k := range s.albumActivity.keeperSessions {
 		v := &shoppingListClient{keeperSession: k, seenItems: map[string]bool{}, turnSignal: make(chan struct{}, 1)}
 		if err := v.fetchSitePathWithTicket(ctx); err != nil {
-			return nil, err
+			return err
 		}
 		sh.clients = append(sh.clients, v)
 	}
@@ -103,8 +104,12 @@ func startShoppingList(ctx context.Context, keepers []keeperSession, survivor *b
 			return err
 		})
 	}
-	return sh, nil
+	return nil
 }
+
+func (sh *shoppingList) signalFire() { close(sh.fireStarted) }
+
+func (sh *shoppingList) cancel() { sh.stopClients() }
 
 // addNextItem has client v add one more item to the shopping list. The first client uses the box
 // that the scenario kills. When that box stops responding, the client resends the item to a
@@ -263,11 +268,11 @@ func (sh *shoppingList) stopAndReport(ctx context.Context, s *scenario, fireTime
 	return nil
 }
 
-// verifyItems checks that every acknowledged item is on the shopping list exactly once. At each of
+// verify checks that every acknowledged item is on the shopping list exactly once. At each of
 // the boxes, an existing client fetches the updates that it has not seen yet, and a new client
 // reads the whole list. An item that only the lost house stored may be missing, because its
 // acknowledgement said that it was not yet replicated.
-func (sh *shoppingList) verifyItems(ctx context.Context, s *scenario, boxes ...*boxproc.Box) error {
+func (sh *shoppingList) verify(ctx context.Context, s *scenario, boxes ...*boxproc.Box) error {
 	itemCount := 0
 	for i, box := range boxes {
 		old := sh.clients[i]
