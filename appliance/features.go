@@ -50,15 +50,15 @@ func Features(options Options) core.FeatureList {
 // newFeatures creates the features of a box. A feature gets the core and the features on which it
 // depends. The order of the list is that of the menu entries, and of the cards of one group.
 func newFeatures(c *core.Core, options Options) []core.Module {
-	pendingCalendars := calendars.New(c)
 	album := albums.New(c)
 	library := photos.NewLibrary(c, album)
-	file := files.New(c, album, library, pendingCalendars.Organizer)
+	file := files.New(c, album, library)
+	pendingCalendars := calendars.New(c, file)
 	photo := photos.New(c, library, album, file)
 	share := sharing.New(c, album, photo, pendingCalendars.Organizer)
 	app := apps.New(c, album, share, pendingCalendars.Organizer)
 	host := sitehost.New(c, share)
-	bucket := buckets.New(c)
+	bucket := buckets.New(c, file)
 	gift := gifts.New(c)
 	merge := merges.New(c)
 	upkeep := maintenance.New(c)

@@ -21,10 +21,10 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/backups/backup"
 	"redhen/appliance/feature/backups/backupapi"
+	"redhen/appliance/feature/backups/extract"
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/feature/backups/rebuild"
 	"redhen/appliance/feature/backups/store"
-	"redhen/appliance/feature/files/export"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
 	"redhen/provision/testtier/testkit"
@@ -123,7 +123,7 @@ func hideFiles(t *testing.T, paths ...string) (undo func()) {
 func (e damageEnv) extractNotes() (wrong []string, losses rebuild.Losses) {
 	ctx := e.t.Context()
 	found := newRestoration(e.t, e.dir, "").backup
-	b, err := export.OpenBackup(ctx, found.Source, found.Newest(), filepath.Join(e.t.TempDir(), "state"))
+	b, err := extract.Open(ctx, found.Source, found.Newest(), filepath.Join(e.t.TempDir(), "state"))
 	must(e.t, err)
 	defer b.Close()
 	for _, path := range slices.Sorted(maps.Keys(e.notes)) {
@@ -285,7 +285,7 @@ func TestBackupDamage_AnotherDateStandsInForTheIndexOrTheAccounts(t *testing.T) 
 
 		e.lose(older.Index.Circle[0])
 		found := newRestoration(e.t, e.dir, "").backup
-		rest, err := export.OpenBackup(e.t.Context(), found.Source, newer.Snapshot, filepath.Join(e.t.TempDir(), "state"))
+		rest, err := extract.Open(e.t.Context(), found.Source, newer.Snapshot, filepath.Join(e.t.TempDir(), "state"))
 		must(e.t, err)
 		defer rest.Close()
 		isRobins := func(s circlestate.Space) bool { return s.ID == e.robin.ID }

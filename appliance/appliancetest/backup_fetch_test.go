@@ -13,8 +13,11 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/feature/backups/backupapi"
+	"redhen/appliance/feature/backups/extract"
 	"redhen/appliance/feature/backups/store"
-	"redhen/appliance/feature/files/export"
+	"redhen/appliance/feature/buckets"
+	"redhen/appliance/feature/calendars"
+	"redhen/appliance/feature/services"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
@@ -32,9 +35,9 @@ func TestKinds_ExtractedFromBackup(t *testing.T) {
 		list, err := dir.snapshots()
 		must(t, err)
 		temp := t.TempDir()
-		b, err := export.OpenBackup(t.Context(), source, list[len(list)-1], filepath.Join(temp, "state"))
+		b, err := extract.Open(t.Context(), source, list[len(list)-1], filepath.Join(temp, "state"))
 		must(t, err)
-		tree, contents := b.Tree(i18n.English()), &strings.Builder{}
+		tree, contents := b.Tree(i18n.English(), buckets.ReadBackup, calendars.ReadBackup, services.ReadBackup), &strings.Builder{}
 		for dirs := []string{"/sam"}; len(dirs) > 0; dirs = dirs[1:] {
 			entries, err := tree.List(t.Context(), dirs[0], "")
 			must(t, err)

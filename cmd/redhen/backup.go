@@ -142,8 +142,6 @@ func (a *app) backupRunCommand() *cobra.Command {
 	}
 }
 
-func describeBackup(b status.Backup) string { return b.Title(i18n.English()) + ": " + b.Description }
-
 func (a *app) backupListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Aliases: []string{"status"}, Short: "List the directories, disks and partners, and the backups in each", Args: cobra.NoArgs,

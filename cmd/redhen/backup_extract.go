@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"redhen/appliance/feature/backups/extract"
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/feature/backups/partner"
 	"redhen/appliance/feature/backups/rebuild"
@@ -26,6 +27,14 @@ import (
 	"redhen/provision/p2p"
 	"redhen/provision/pair/ticket"
 )
+
+// backupReaders read the data of other features from a backup. The bucket of a service is listed
+// before its program.
+var backupReaders = []export.BackupReader{
+	bucketBackupReader,
+	calendarBackupReader,
+	serviceBackupReader,
+}
 
 func (a *app) backupExtractCommand() *cobra.Command {
 	var from, to, date string
@@ -163,14 +172,14 @@ func (a *app) extractBackup(ctx context.Context, from []string, to, date string,
 		return err
 	}
 	defer e.root.Close()
-	b, err := export.OpenBackup(ctx, found.Source, s, filepath.Join(to, "state-"+e.tempFileName))
+	b, err := extract.Open(ctx, found.Source, s, filepath.Join(to, "state-"+e.tempFileName))
 	if err != nil {
 		return fmt.Errorf("open the backup: %w", err)
 	}
 	defer b.Close()
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	e.tree = localTree{tree: b.Tree(i18n.English()), stop: stop}
+	e.tree = localTree{tree: b.Tree(i18n.English(), backupReaders...), stop: stop}
 	people, err := e.tree.List(ctx, "/")
 	if err == nil {
 		err = e.exportTopLevel(ctx, people)

@@ -11,7 +11,6 @@ import (
 	"redhen/appliance/feature/backups/backupapi"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
-	"redhen/appliance/i18n/userinput"
 	"redhen/provision/pair/qr"
 )
 
@@ -87,14 +86,6 @@ func printBackupPartners(w io.Writer, list backupapi.BackupPartners) {
 			fmt.Fprintf(w, "    The storage is full, and failed backups take %s. Raise set --quota, or free that with set --confirm-pruning.\n", status.FormatBytes(b.FailedRunBytes))
 		}
 	}
-}
-
-// addQuotaFlag adds the flag --quota, which sets bytes.
-func addQuotaFlag(cmd *cobra.Command, bytes *int64) {
-	cmd.Flags().Func("quota", "the room for the partner's backups on this box, as `GIGABYTES` or with a unit", func(text string) (err error) {
-		*bytes, err = userinput.SizeArgument(text)
-		return err
-	})
 }
 
 func (a *app) partnerInviteCommand() *cobra.Command {

@@ -13,10 +13,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"redhen/appliance/feature/buckets"
 	"redhen/appliance/feature/buckets/bucketapi"
 	"redhen/appliance/files/rewind"
 	"redhen/appliance/frontend/api"
 )
+
+// bucketBackupReader lets "redhen backup extract" write the objects of buckets.
+var bucketBackupReader = buckets.ReadBackup
 
 // bucketCommands builds the subcommands of "redhen bucket", which share the flag --as.
 type bucketCommands struct {

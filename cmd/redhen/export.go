@@ -17,7 +17,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/feature/files/fileapi"
-	"redhen/appliance/feature/websites/draft"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/download/zipstream"
@@ -57,18 +56,18 @@ func (a *app) exportCommand() *cobra.Command {
 				}
 				return err
 			}
-			hasStaticSite := !all && e.addStaticSite(cmd.Context())
+			var hints string
+			if !all {
+				hints = e.finish(cmd.Context(), args[1])
+			}
 			if err := cmd.Context().Err(); err != nil {
 				return err
 			}
 			text := e.summary(args[1], "the circle's files are unchanged. Keep this export, and export again later to another folder.")
-			if hasStaticSite && len(e.missingReportLines) == 0 {
-				text += fmt.Sprintf("\nTo view the site without redhen, open %s. To restore the site, publish this folder again.", filepath.Join(args[1], draft.ExportStartPage))
-			}
 			if len(e.missingReportLines) > 0 {
 				return &api.Error{Code: "export", Message: text}
 			}
-			text += "\n" + i18n.English().Translate("export.omitted")
+			text += hints + "\n" + i18n.English().Translate("export.omitted")
 			if !all {
 				text += "\nTo export all of a person's albums, calendars, sites, buckets, set-aside objects and object metadata too, run: redhen export LOGIN DIR --all"
 			}
@@ -77,6 +76,22 @@ func (a *app) exportCommand() *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "export everything of the person whose login name is SPACE")
 	return cmd
+}
+
+// exportFinishers add files to the export of one kind of space. Each returns a sentence about what
+// it has added to the directory dir, or "" if the space is of another kind.
+var exportFinishers = []func(e *spaceExporter, ctx context.Context, dir string) string{
+	(*spaceExporter).finishSite,
+}
+
+// finish runs the exportFinishers, and returns their sentences, each after a line break.
+func (e *spaceExporter) finish(ctx context.Context, dir string) (hints string) {
+	for _, finish := range exportFinishers {
+		if hint := finish(e, ctx, dir); hint != "" {
+			hints += "\n" + hint
+		}
+	}
+	return hints
 }
 
 // treeReader reads the tree of an export. [fileapi.TreeClient] implements it.

@@ -17,6 +17,7 @@ import (
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/i18n"
+	"redhen/appliance/i18n/userinput"
 	"redhen/images/disk/flash"
 )
 
@@ -208,4 +209,12 @@ func (a *app) printGift(w io.Writer, f giftFlags, g gifts.GiftResponse) {
 		fmt.Fprintf(w, "After the box is plugged in, approve it with: %s invite --approve %s\n", a.program(), f.request.BoxName)
 	}
 	fmt.Fprintf(w, "To cancel the gift: %s invite --revoke %s\n", a.program(), g.TicketID)
+}
+
+// addQuotaFlag adds the flag --quota, which sets bytes.
+func addQuotaFlag(cmd *cobra.Command, bytes *int64) {
+	cmd.Flags().Func("quota", "the room for the partner's backups on this box, as `GIGABYTES` or with a unit", func(text string) (err error) {
+		*bytes, err = userinput.SizeArgument(text)
+		return err
+	})
 }

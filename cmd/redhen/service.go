@@ -12,10 +12,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"redhen/appliance/feature/services"
 	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/serviceapi"
 	"redhen/appliance/frontend/api"
 )
+
+// serviceBackupReader lets "redhen backup extract" write the programs of hosted services.
+var serviceBackupReader = services.ReadBackup
 
 const noIssuerText = "none, because the circle has no public name (see redhen domain)"
 

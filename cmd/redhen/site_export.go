@@ -2,9 +2,11 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"io/fs"
 	"maps"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -21,6 +23,15 @@ const siteRedirectHTML = `<!doctype html>
 <title>start</title>
 <a href="` + draft.ExportPagesDir + `/index.html">` + draft.ExportPagesDir + `/index.html</a>
 `
+
+// finishSite is the entry of [exportFinishers] for websites.
+func (e *spaceExporter) finishSite(ctx context.Context, dir string) string {
+	if !e.addStaticSite(ctx) {
+		return ""
+	}
+	startPage := filepath.Join(dir, draft.ExportStartPage)
+	return fmt.Sprintf("To view the site without redhen, open %s. To restore the site, publish this folder again.", startPage)
+}
 
 // addStaticSite adds static pages, which open in a browser without a box, to the export if the
 // exported space is a website. It reports whether it added them.

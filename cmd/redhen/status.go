@@ -184,3 +184,5 @@ func formatFaultLines(f status.Fault) []string {
 	}
 	return lines
 }
+
+func describeBackup(b status.Backup) string { return b.Title(i18n.English()) + ": " + b.Description }

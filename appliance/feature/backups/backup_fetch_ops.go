@@ -7,7 +7,7 @@ import (
 	"redhen/appliance/account/audit"
 	"redhen/appliance/circle"
 	"redhen/appliance/feature/backups/backupapi"
-	"redhen/appliance/feature/files/export"
+	"redhen/appliance/feature/backups/extract"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/api/ops"
@@ -17,7 +17,7 @@ import (
 // BackupFetches gets folders back from encrypted backups.
 type BackupFetches struct {
 	Circle  *circle.Circle
-	Fetcher *export.Fetcher
+	Fetcher *extract.Fetcher
 	Audit   *audit.Log
 }
 
@@ -34,7 +34,7 @@ func (s BackupFetches) start(_ context.Context, by api.Caller, in backupapi.Back
 	if in.Before.IsZero() {
 		in.Before = time.Now().Add(time.Hour) // the box that made the backup has another clock
 	}
-	err = s.Fetcher.Start(export.FetchRequest{User: user.ID, Path: in.Path, Before: in.Before, Translator: by.Translator})
+	err = s.Fetcher.Start(extract.FetchRequest{User: user.ID, Path: in.Path, Before: in.Before, Translator: by.Translator})
 	ops.AuditFor(s.Audit, by, user.ID).RecordCommand(err, user.ID, audit.FilesRead, "") // an error may list names
 	return err
 }

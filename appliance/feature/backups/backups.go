@@ -9,11 +9,11 @@ import (
 	"redhen/appliance/core"
 	"redhen/appliance/feature/backups/backup"
 	"redhen/appliance/feature/backups/backupui"
+	"redhen/appliance/feature/backups/extract"
 	"redhen/appliance/feature/backups/fetchui"
 	"redhen/appliance/feature/backups/partner"
 	"redhen/appliance/feature/backups/rebuild"
 	"redhen/appliance/feature/backups/usb"
-	"redhen/appliance/feature/files/export"
 	"redhen/appliance/feature/gifts"
 	"redhen/appliance/feature/merges"
 	"redhen/appliance/health/rules"
@@ -130,7 +130,7 @@ func (m *Module) usbVolumeName(id string) string {
 // addFetches lets users get folders back from backups.
 func (m *Module) addFetches() {
 	c := m.core
-	fetcher := export.NewFetcher(m.Service, &c.Spaces, tempPath(c, "fetch"))
+	fetcher := extract.NewFetcher(m.Service, &c.Spaces, tempPath(c, "fetch"))
 	pages := fetchui.Pages{
 		HasBackups:  fetcher.HasBackups,
 		LocalTime:   c.LocalTime,

@@ -8,6 +8,8 @@ import (
 	"redhen/appliance/feature/buckets/bucket"
 	"redhen/appliance/feature/buckets/bucketsui"
 	"redhen/appliance/feature/buckets/s3"
+	"redhen/appliance/feature/files"
+	"redhen/appliance/feature/files/export"
 	"redhen/appliance/public/ingress"
 )
 
@@ -20,11 +22,12 @@ type Module struct {
 	Buckets bucket.Buckets
 	S3      *s3.Handler
 
-	core *core.Core
+	core        *core.Core
+	findProgram func(name string) (export.Tree, bool) // see [Module.ExportPrograms]
 }
 
 // New returns the feature.
-func New(c *core.Core) *Module {
+func New(c *core.Core, file *files.Module) *Module {
 	m := &Module{core: c, Buckets: bucket.New(c.Node)}
 	m.S3 = s3.NewHandler(s3.Config{
 		Node:            c.Node,
@@ -41,6 +44,7 @@ func New(c *core.Core) *Module {
 		// A signature covers the host name and the exact path.
 		Protocol: core.Protocol{Middleware: map[core.Stage]func(http.Handler) http.Handler{core.StageRaw: m.route}},
 	}
+	m.addToFiles(file)
 	return m
 }
 

@@ -1,4 +1,4 @@
-package export
+package buckets
 
 import (
 	"context"
@@ -10,23 +10,25 @@ import (
 
 	"redhen/appliance/circle/spaceprovider"
 	"redhen/appliance/feature/buckets/bucket"
+	"redhen/appliance/feature/files/export"
 	"redhen/appliance/files/space"
 	"redhen/appliance/i18n"
 	"redhen/raftnode/fsm/catalog"
 )
 
-// objectSource reads the objects of buckets. [bucket.Buckets] and [Backup] implement it.
+// objectSource reads the objects of buckets. [bucket.Buckets] and [backupObjects] implement it.
 type objectSource interface {
 	ListObjects(ctx context.Context, in bucket.Bucket, q catalog.ObjectQuery) (catalog.ObjectPage, error)
 	OpenObject(ctx context.Context, in bucket.Bucket, name string) (catalog.Object, io.ReadSeekCloser, error)
 }
 
 // bucketParts returns the objects of a bucket, their metadata, and the objects that were set aside.
-func bucketParts(tr *i18n.Translator, source objectSource, b bucket.Bucket) []part {
+func bucketParts(tr *i18n.Translator, source objectSource, b bucket.Bucket) []export.Part {
 	current := bucketTree{source, b, catalog.ObjectPrefix}
-	return []part{
-		treePart(b.Name, current), {name: b.Name + " (metadata).jsonl", open: current.openMetadata},
-		optionalPart(tr.Translate("export.aside", "name", b.Name), bucketTree{source, b, catalog.SetAsidePrefix}),
+	return []export.Part{
+		export.TreePart(b.Name, current),
+		export.FilePart(b.Name+" (metadata).jsonl", current.openMetadata),
+		export.OptionalPart(tr.Translate("export.aside", "name", b.Name), bucketTree{source, b, catalog.SetAsidePrefix}),
 	}
 }
 
@@ -43,20 +45,20 @@ func (t bucketTree) objectNameOf(path string) string { return t.prefix + strings
 
 func (t bucketTree) pathOf(name string) string { return "/" + strings.TrimPrefix(name, t.prefix) }
 
-// List implements [Tree].
-func (t bucketTree) List(ctx context.Context, dir, after string) (list []Entry, _ error) {
+// List implements [export.Tree].
+func (t bucketTree) List(ctx context.Context, dir, after string) (list []export.Entry, _ error) {
 	q := catalog.ObjectQuery{Prefix: t.objectNameOf(dir), Delimiter: "/", After: t.objectNameOf(after)}
 	page, err := t.buckets.ListObjects(ctx, t.bucket, q)
 	for _, o := range page.Objects {
 		if name := strings.TrimPrefix(o.Name, q.Prefix); name != "" || o.Size > 0 { // an empty object "a/" only marks its folder
-			list = append(list, Entry{Path: t.pathOf(o.Name), Name: name, Size: o.Size, ModTime: time.UnixMilli(o.ModTime), VersionID: o.ETag, OpenListed: t.versionOpener(o.Name, o.ETag)})
+			list = append(list, export.Entry{Path: t.pathOf(o.Name), Name: name, Size: o.Size, ModTime: time.UnixMilli(o.ModTime), VersionID: o.ETag, OpenListed: t.versionOpener(o.Name, o.ETag)})
 		}
 	}
 	for _, prefix := range page.CommonPrefixes {
 		name := strings.TrimSuffix(strings.TrimPrefix(prefix, q.Prefix), "/")
-		list = append(list, Entry{Path: t.pathOf(prefix), Name: name, IsDir: true})
+		list = append(list, export.Entry{Path: t.pathOf(prefix), Name: name, IsDir: true})
 	}
-	slices.SortFunc(list, func(x, y Entry) int { return strings.Compare(x.Path, y.Path) })
+	slices.SortFunc(list, func(x, y export.Entry) int { return strings.Compare(x.Path, y.Path) })
 	if len(list) > 0 {
 		list[len(list)-1].HasMore = page.Next != ""
 	}
@@ -76,7 +78,7 @@ func (t bucketTree) versionOpener(name, etag string) func(context.Context) (io.R
 	}
 }
 
-// Open implements [Tree].
+// Open implements [export.Tree].
 func (t bucketTree) Open(ctx context.Context, path string, _ bool) (io.ReadCloser, int64, error) {
 	o, f, err := t.buckets.OpenObject(ctx, t.bucket, t.objectNameOf(path))
 	if err != nil {
@@ -87,7 +89,7 @@ func (t bucketTree) Open(ctx context.Context, path string, _ bool) (io.ReadClose
 
 // openMetadata returns a line of JSON for each object, with its exact key and its stored headers.
 func (t bucketTree) openMetadata(ctx context.Context) (io.ReadCloser, int64, error) {
-	return openStream(ctx, func(ctx context.Context, w io.Writer) error {
+	return export.OpenStream(ctx, func(ctx context.Context, w io.Writer) error {
 		for q := (catalog.ObjectQuery{Prefix: t.prefix, Full: true}); ; {
 			page, err := t.buckets.ListObjects(ctx, t.bucket, q)
 			for _, o := range page.Objects {

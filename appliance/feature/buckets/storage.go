@@ -1,27 +1,26 @@
-package filesui
+package buckets
 
 import (
 	"context"
 	"slices"
 
 	"redhen/appliance/feature/buckets/bucket"
+	"redhen/appliance/feature/files/filesui"
+	"redhen/appliance/frontend/page"
 )
 
-// listOwnBuckets returns what each of the user's buckets and services takes of the user's quota. It
+// listStorage returns what each of the user's buckets and services takes of the user's quota. It
 // includes deleted ones, which count until they are erased.
-func (r *pageRequest) listOwnBuckets(ctx context.Context) (list []retainedSpace, isComplete bool) {
-	if r.cfg.Buckets == nil {
-		return nil, true
-	}
-	all, err := r.cfg.Buckets.All()
+func (m *Module) listStorage(ctx context.Context, r *page.Request) (list []filesui.RetainedSpace, isComplete bool) {
+	all, err := m.Buckets.All()
 	isComplete = err == nil
 	for _, b := range slices.DeleteFunc(all, func(b bucket.Bucket) bool { return b.OwnerID != r.UserSession.Account }) {
-		stats, err := r.cfg.Buckets.Stats(ctx, b)
+		stats, err := m.Buckets.Stats(ctx, b)
 		isComplete = isComplete && err == nil
-		s := retainedSpace{Title: r.Translate("storage.bucket", "name", b.Name)}
+		s := filesui.RetainedSpace{Title: r.Translate("storage.bucket", "name", b.Name)}
 		add := func(key string, bytes int64, url string) {
 			if bytes > 0 {
-				s.Rows = append(s.Rows, retainedRow{r.Translate(key, "bytes", r.Translator.FormatBytes(bytes)), url})
+				s.Rows = append(s.Rows, filesui.RetainedRow{Text: r.Translate(key, "bytes", r.Translator.FormatBytes(bytes)), URL: url})
 			}
 		}
 		if b.DeletedAt.IsZero() {

@@ -7,6 +7,7 @@ import (
 
 	"redhen/appliance/core"
 	"redhen/appliance/feature/calendars/organizer"
+	"redhen/appliance/feature/files"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/dav"
 	"redhen/provision/ident"
@@ -20,13 +21,14 @@ type Module struct {
 }
 
 // New returns the feature.
-func New(c *core.Core) *Module {
+func New(c *core.Core, file *files.Module) *Module {
 	o := organizer.New()
 	o.TempDir = c.DataDir
 	o.Circle = organizerCircle{c.Spaces, c.Node}
 	o.OnEditConflict = func(ctx context.Context, who ident.AccountID, title string) { logEditConflict(ctx, c, who, title) }
 	m := &Module{Organizer: o, Feature: core.Feature{Name: "calendars"}}
-	m.Protocol.WebDAV.Guard = func(files *space.FS) dav.FileGuard { return o.FileGuard(files) }
+	m.Protocol.WebDAV.Guard = func(own *space.FS) dav.FileGuard { return o.FileGuard(own) }
+	addToFiles(file, o)
 	return m
 }
 

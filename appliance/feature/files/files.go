@@ -7,29 +7,43 @@ import (
 
 	"redhen/appliance/core"
 	"redhen/appliance/feature/albums"
-	"redhen/appliance/feature/buckets/bucket"
-	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/feature/files/export"
 	"redhen/appliance/feature/files/filesui"
 	"redhen/appliance/feature/photos/photolib"
-	"redhen/appliance/feature/services/service"
-	"redhen/appliance/feature/sitehost/site"
+	"redhen/appliance/frontend/api"
 )
 
-// Module is the feature.
+// Module is the feature. Other features extend it before the box runs.
 type Module struct {
 	core.Feature
 	FilePages *filesui.Pages // nil if HTTP is disabled
+	Export    *export.Source
+
+	treeFinders []TreeFinder
+}
+
+// TreeFinder returns the tree of a space that does not consist of files. It returns false if it does
+// not know the name, or if the caller may not read that space.
+type TreeFinder func(by api.Caller, name string) (export.Tree, bool)
+
+// AddTreeFinder lets the operations that read a named space read another kind of space.
+func (m *Module) AddTreeFinder(find TreeFinder) { m.treeFinders = append(m.treeFinders, find) }
+
+func (m *Module) findTree(by api.Caller, name string) (export.Tree, bool) {
+	for _, find := range m.treeFinders {
+		if tree, ok := find(by, name); ok {
+			return tree, true
+		}
+	}
+	return nil, false
 }
 
 // New returns the feature.
-func New(c *core.Core, shares *albums.Module, library *photolib.Library, pendingOrganizer *organizer.Organizer) *Module {
-	sites, buckets := site.New(site.Config{CircleState: c.Node, Box: c.BoxID, UnrestrictedView: c.Spaces.FullAccessConfig}), bucket.New(c.Node)
-	source := export.Source{Spaces: &c.Spaces, Albums: shares.Albums, Sites: sites, Buckets: buckets, Organizer: pendingOrganizer}
-	source.Programs = export.Programs{Services: service.NewRegistry(sites, c.BoxID, c.Vault), Space: c.Node.Space, TempDir: c.DataDir, HasRoom: c.HasRoom}
-	m := &Module{Feature: core.Feature{Name: "files"}}
+func New(c *core.Core, shares *albums.Module, library *photolib.Library) *Module {
+	source := &export.Source{Spaces: &c.Spaces, Albums: shares.Albums, Node: c.Node}
+	m := &Module{Feature: core.Feature{Name: "files"}, Export: source}
 	m.Operations = slices.Concat(
-		Files{Circle: c.Circle, Spaces: c.Spaces, Buckets: buckets, Export: source, Logger: c.Log, Audit: c.Audit}.Operations(),
+		Files{Circle: c.Circle, Spaces: c.Spaces, FindTree: m.findTree, Export: source, Logger: c.Log, Audit: c.Audit}.Operations(),
 		Rewinds{Service: c.Rewind, Audit: c.Audit}.Operations(),
 	)
 	if !c.Config.ServesHTTP() {
@@ -42,16 +56,13 @@ func New(c *core.Core, shares *albums.Module, library *photolib.Library, pending
 		TrashPurger:        c.Spaces.TrashPurger(c.LocalTime),
 		Authenticator:      c.Authenticator,
 		Albums:             &shares.Albums,
-		Sites:              &sites,
 		MonotonicNow:       time.Now,
 		ThumbnailGenerator: c.Thumbnails,
 		UploadManager:      c.UserUploads,
-		Organizer:          pendingOrganizer,
 		PhotoLibrary:       library,
 		Storage:            c.Spaces,
 		Rewind:             c.Rewind,
 		Export:             source,
-		Buckets:            &buckets,
 	})
 	return m
 }

@@ -11,7 +11,6 @@ import (
 
 	"redhen/appliance/account/audit"
 	"redhen/appliance/circle"
-	"redhen/appliance/feature/buckets/bucket"
 	"redhen/appliance/feature/files/export"
 	"redhen/appliance/feature/files/fileapi"
 	"redhen/appliance/files/budget"
@@ -24,12 +23,12 @@ import (
 
 // Files lists spaces and exports their files.
 type Files struct {
-	Circle  *circle.Circle
-	Spaces  ops.SpaceProvider
-	Buckets bucket.Buckets
-	Export  export.Source
-	Logger  *slog.Logger
-	Audit   *audit.Log
+	Circle   *circle.Circle
+	Spaces   ops.SpaceProvider
+	FindTree TreeFinder
+	Export   *export.Source
+	Logger   *slog.Logger
+	Audit    *audit.Log
 }
 
 // Operations returns the operations of this family.
@@ -69,14 +68,11 @@ func (s Files) listSpaces(_ context.Context, by api.Caller, _ api.None) ([]filea
 	return list, err
 }
 
-// spaceTree returns the tree of a bucket or a space.
+// spaceTree returns the tree of the named space.
 func (s Files) spaceTree(ctx context.Context, by api.Caller, name string) (export.Tree, error) {
-	buckets, _ := s.Buckets.All() // reading the space as files reports the same error
-	for _, b := range buckets {
-		if b.Name == name && (by.IsAtMachine() || b.DeletedAt.IsZero() && b.PermissionOf(by.Account) != circlestate.PermissionNone) {
-			ops.AuditRead(s.Audit, by, name)
-			return s.Export.Bucket(b), nil
-		}
+	if tree, ok := s.FindTree(by, name); ok {
+		ops.AuditRead(s.Audit, by, name)
+		return tree, nil
 	}
 	fs, err := ops.OpenSpace(ctx, s.Spaces, by, name)
 	if err != nil {

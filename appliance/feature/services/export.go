@@ -1,4 +1,4 @@
-package export
+package services
 
 import (
 	"cmp"
@@ -11,42 +11,67 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/feature/buckets"
+	"redhen/appliance/feature/files/export"
 	"redhen/appliance/feature/services/image"
 	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/snapshot"
 	"redhen/appliance/files/space"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/raftnode"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/storage/manifest"
 )
-
-// Programs gives access to the programs that the boxes run. The zero value has none.
-type Programs struct {
-	Services service.Registry
-	Space    func(ident.ShardID) *raftnode.Space
-	TempDir  string                 // holds the data of a snapshot while it is exported
-	HasRoom  func(bytes int64) bool // reports whether TempDir can take that many more bytes
-}
 
 // programTree presents a hosted service as its settings, its image, its newest data and the data
 // that merges have set aside. The path of an archive names its image or snapshot, because a ZIP
 // download reads the archive twice while the program keeps saving.
 type programTree struct {
-	Programs
 	service service.Service
 	space   service.ObjectSpace
+	tempDir string                 // holds the data of a snapshot while it is exported
+	hasRoom func(bytes int64) bool // reports whether tempDir can take that many more bytes
 }
 
-// tree returns the tree of a service's program, or false if the boxes do not run the service.
-func (p Programs) tree(name string) (programTree, bool) {
-	if p.Space == nil {
-		return programTree{}, false
-	}
-	s, err := p.Services.ByName(name)
+// findProgramTree returns the tree of a service's program, or false if the boxes do not run the service.
+func (m *Module) findProgramTree(name string) (export.Tree, bool) {
+	s, err := m.Registry.ByName(name)
 	if err != nil || !s.IsHosted() {
-		return programTree{}, false
+		return nil, false
 	}
-	return programTree{p, s, p.Space(s.ID)}, true
+	return programTree{service: s, space: m.core.Node.Space(s.ID), tempDir: m.core.DataDir, hasRoom: m.core.HasRoom}, true
 }
+
+// ReadBackup is the [export.BackupReader] for the programs of hosted services.
+func ReadBackup(_ context.Context, tr *i18n.Translator, section export.Section, sp export.BackupSpace) ([]export.Part, error) {
+	if section != export.SectionServices || sp.Program() == nil {
+		return nil, nil
+	}
+	program := programTree{
+		service: service.Service{Service: *sp.Site.Service},
+		space:   readOnlySpace{sp.Objects},
+		tempDir: sp.TempDir,
+		hasRoom: func(int64) bool { return true },
+	}
+	return []export.Part{buckets.ProgramPart(tr, sp.Name, program)}, nil
+}
+
+// readOnlySpace is the [service.ObjectSpace] of a service in a backup.
+type readOnlySpace struct{ export.ObjectReader }
+
+// UploadObject implements [service.ObjectSpace].
+func (readOnlySpace) UploadObject(context.Context, io.Reader, int64) (manifest.Content, error) {
+	return manifest.Content{}, space.ErrReadOnly
+}
+
+// WriteObjects implements [service.ObjectSpace].
+func (readOnlySpace) WriteObjects(context.Context, ident.AccountID, raftnode.ObjectWrite) (catalog.Object, error) {
+	return catalog.Object{}, space.ErrReadOnly
+}
+
+// Barrier implements [service.ObjectSpace]. A backup has no writes to wait for.
+func (readOnlySpace) Barrier(context.Context) error { return nil }
 
 // stores returns the current data, which has no name, followed by the data that was set aside.
 func (t programTree) stores(ctx context.Context) ([]service.SetAsideData, error) {
@@ -54,15 +79,15 @@ func (t programTree) stores(ctx context.Context) ([]service.SetAsideData, error)
 	return slices.Insert(aside, 0, service.SetAsideData{Store: service.Objects(t.space)}), err
 }
 
-// List implements [Tree].
-func (t programTree) List(ctx context.Context, _, _ string) ([]Entry, error) {
-	list := []Entry{{Path: "/settings", Name: "settings.json"}, {Path: "/image/" + t.service.Program.Image, Name: "image.tar"}}
+// List implements [export.Tree].
+func (t programTree) List(ctx context.Context, _, _ string) ([]export.Entry, error) {
+	list := []export.Entry{{Path: "/settings", Name: "settings.json"}, {Path: "/image/" + t.service.Program.Image, Name: "image.tar"}}
 	stores, err := t.stores(ctx)
 	for _, data := range stores {
 		// A snapshot that cannot be read stays in the list, so that the export reports it.
 		if head, err := snapshot.Head(ctx, data.Store); err != nil || head.Seq != 0 {
 			name := strings.TrimSpace("data " + strings.ReplaceAll(data.Name, "/", " "))
-			list = append(list, Entry{Path: fmt.Sprintf("/data/%d/%s", head.Seq, data.Name), Name: name + ".tar"})
+			list = append(list, export.Entry{Path: fmt.Sprintf("/data/%d/%s", head.Seq, data.Name), Name: name + ".tar"})
 		}
 	}
 	for i := range list {
@@ -71,13 +96,13 @@ func (t programTree) List(ctx context.Context, _, _ string) ([]Entry, error) {
 	return list, err
 }
 
-// Open implements [Tree].
+// Open implements [export.Tree].
 func (t programTree) Open(ctx context.Context, path string, _ bool) (io.ReadCloser, int64, error) {
 	switch kind, rest, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/"); kind {
 	case "settings":
-		return openBytes(describeProgram(t.service))
+		return export.OpenBytes(describeProgram(t.service))
 	case "image":
-		return openStream(ctx, func(ctx context.Context, w io.Writer) error {
+		return export.OpenStream(ctx, func(ctx context.Context, w io.Writer) error {
 			return image.WriteArchive(ctx, service.Objects(t.space), rest, w)
 		})
 	case "data":
@@ -87,11 +112,11 @@ func (t programTree) Open(ctx context.Context, path string, _ bool) (io.ReadClos
 		i := slices.IndexFunc(stores, func(data service.SetAsideData) bool { return data.Name == name })
 		if i < 0 {
 			return nil, 0, cmp.Or(err, space.ErrNotFound)
-		} else if !t.HasRoom(int64(t.service.Program.DiskMiB) << 20) {
+		} else if !t.hasRoom(int64(t.service.Program.DiskMiB) << 20) {
 			return nil, 0, service.ErrNoRoom
 		}
-		return openStream(ctx, func(ctx context.Context, w io.Writer) error {
-			return snapshot.WriteTar(ctx, stores[i].Store, seq, t.TempDir, w)
+		return export.OpenStream(ctx, func(ctx context.Context, w io.Writer) error {
+			return snapshot.WriteTar(ctx, stores[i].Store, seq, t.tempDir, w)
 		})
 	}
 	return nil, 0, space.ErrNotFound

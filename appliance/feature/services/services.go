@@ -56,6 +56,7 @@ func New(c *core.Core, options Options, sites *sitehost.Module, storage *buckets
 	m.programManager = m.newProgramManager()
 	sites.ServiceServer = m.Host
 	sites.FindRunner = m.findRunner
+	storage.ExportPrograms(m.findProgramTree)
 
 	operations := Services{Circle: c.Circle, Console: m.serviceConsole(), Move: m.Host.Move, Audit: c.Audit}
 	m.Feature = core.Feature{

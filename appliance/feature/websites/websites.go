@@ -20,6 +20,7 @@ func New(c *core.Core, host *sitehost.Module, browser *files.Module, gallery *ph
 		Operations: Sites{Circle: c.Circle, Sites: host.Sites, Audit: c.Audit}.Operations(),
 		Workers:    []core.Worker{{Name: "site drafts", Run: drafts.Run, Modes: core.ModeKeyless, Stop: core.StopAfterRequests}},
 	}
+	addToFiles(browser, host.Sites)
 	if !c.Config.ServesHTTP() {
 		return f
 	}

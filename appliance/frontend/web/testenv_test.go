@@ -217,7 +217,7 @@ type testConfig struct {
 func (te *testEnv) newServer(c testConfig) *Server {
 	te.t.Helper()
 	m, workingDomain := te.maintenance, func() string { return te.server.workingHost() }
-	files := filesui.New(filesui.Config{SpaceOpener: c.SpaceOpener, AccountLister: te.Circle, Status: te.monitor, TrashPurger: te.newTrash(), Authenticator: te.accounts, Albums: c.Albums, Sites: c.Sites, MonotonicNow: c.Now})
+	files := filesui.New(filesui.Config{SpaceOpener: c.SpaceOpener, AccountLister: te.Circle, Status: te.monitor, TrashPurger: te.newTrash(), Authenticator: te.accounts, Albums: c.Albums, MonotonicNow: c.Now})
 	f := Features{
 		FilePages:     files,
 		PhotoPages:    &photosui.Pages{Library: photolib.New(photolib.Config{Now: c.Now}), SpaceOpener: c.SpaceOpener, FilePages: files, Albums: c.Albums},
@@ -240,6 +240,7 @@ func (te *testEnv) newServer(c testConfig) *Server {
 		f.Routes = append(f.Routes, albumsui.New(f.PhotoPages, c.Now).Routes())
 	}
 	if c.Sites != nil {
+		files.ShowSites(sitesui.FileLinks{Sites: *c.Sites})
 		gate := access.New(access.Config{Sites: *c.Sites})
 		f.Routes = append(f.Routes, sitesui.New(sitesui.Config{Sites: c.Sites}, sitesui.FrontendDeps{SiteAccessGate: gate, FilePages: files, SpaceOpener: c.SpaceOpener, BoxSettings: te.Circle, WorkingDomain: workingDomain}).Routes())
 	}

@@ -21,6 +21,10 @@ import (
 // its value.
 const TakenAtProp = "redhen:taken"
 
+// GuessedDateProp repeats the value of [TakenAtProp] if an import guessed that date, for example from
+// the upload time. The two differ once a user has set the date.
+const GuessedDateProp = "redhen:guessed-date"
+
 const takenAtLayout = "2006-01-02T15:04:05"
 
 // FormatTakenAt encodes the wall-clock time of t, in t's own zone, as a value of [TakenAtProp].

@@ -1,9 +1,11 @@
-package export
+// Package extract reads the files of an encrypted backup without restoring its circle. A [Backup]
+// presents them as a tree for "redhen backup extract", and a [Fetcher] copies a folder back into its
+// owner's files.
+package extract
 
 import (
 	"cmp"
 	"context"
-	"io"
 	"maps"
 	"os"
 	"slices"
@@ -11,8 +13,6 @@ import (
 
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/feature/backups/rebuild"
-	"redhen/appliance/feature/buckets/bucket"
-	"redhen/appliance/feature/services/service"
 	"redhen/appliance/files/space"
 	"redhen/images/layout"
 	"redhen/provision/ident"
@@ -44,8 +44,8 @@ type Backup struct {
 	damage       map[ident.ShardID]*rebuild.ListDamage // of the spaces that were read
 }
 
-// OpenBackup opens a snapshot. Until Close, it keeps decrypted data in a file at tempPath.
-func OpenBackup(ctx context.Context, source format.Source, s format.Snapshot, tempPath string) (*Backup, error) {
+// Open opens a snapshot. Until Close, it keeps decrypted data in a file at tempPath.
+func Open(ctx context.Context, source format.Source, s format.Snapshot, tempPath string) (*Backup, error) {
 	if s.FormatLevel > layout.FormatLevel {
 		return nil, format.ErrTooNew
 	}
@@ -170,26 +170,10 @@ func (b *Backup) Files(sp circlestate.Space) *space.FS {
 	return space.New(space.Config{Store: backupSpace{backup: b, id: sp.ID}, Account: sp.OwnerID, ReadOnly: true})
 }
 
-// ListObjects returns a page of the objects of a bucket.
-func (b *Backup) ListObjects(ctx context.Context, in bucket.Bucket, q catalog.ObjectQuery) (catalog.ObjectPage, error) {
-	return backupSpace{backup: b, id: in.ID}.ListObjects(ctx, q, raftnode.LocalRead)
-}
-
-// OpenObject opens an object of a bucket.
-func (b *Backup) OpenObject(ctx context.Context, in bucket.Bucket, name string) (catalog.Object, io.ReadSeekCloser, error) {
-	sp := backupSpace{backup: b, id: in.ID}
-	o, err := sp.GetObject(ctx, name, raftnode.LocalRead)
-	if err != nil {
-		return o, nil, err
-	}
-	return o, sp.Open(ctx, o.Content), nil
-}
-
-// backupSpace is one space of a backup. The embedded interfaces are nil: they stand for the methods
+// backupSpace is one space of a backup. The embedded interface is nil: it stands for the methods
 // that reading files and objects does not need.
 type backupSpace struct {
 	space.Store
-	service.ObjectSpace
 	backup *Backup
 	id     ident.ShardID
 }

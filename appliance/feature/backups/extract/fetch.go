@@ -1,4 +1,4 @@
-package export
+package extract
 
 import (
 	"cmp"
@@ -160,7 +160,7 @@ func (f *Fetcher) fetch(ctx context.Context, r FetchRequest) error {
 	source, closeMirrors := withMirrors(ctx, f.backups, target, source)
 	defer closeMirrors()
 	snapshot.Keys = slices.Concat(snapshot.Keys, keys) // a replaced object may have a later key
-	b, err := OpenBackup(ctx, source, snapshot, f.tempPath)
+	b, err := Open(ctx, source, snapshot, f.tempPath)
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package export
+package extract
 
 import (
 	"cmp"
@@ -6,68 +6,81 @@ import (
 	"path/filepath"
 	"strings"
 
-	"redhen/appliance/feature/buckets/bucket"
-	"redhen/appliance/feature/calendars/organizer"
-	"redhen/appliance/feature/services/service"
+	"redhen/appliance/feature/files/export"
 	"redhen/appliance/i18n"
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Tree returns a folder for each user, which is laid out like [Source.Everything] but has only what
-// that user owns.
-func (b *Backup) Tree(tr *i18n.Translator) Tree {
-	var people []part
+// Tree returns a folder for each user, which is laid out like [export.Source.Everything] but has only
+// what that user owns. The readers provide the data other than files, albums and sites. For each
+// space, their parts are listed in the order of the readers.
+func (b *Backup) Tree(tr *i18n.Translator, readers ...export.BackupReader) export.Tree {
+	t := treeBuilder{backup: b, tr: tr, readers: readers}
+	var people []export.Part
 	for _, user := range b.Accounts {
-		people = append(people, treePart(user.LoginName, b.userFolder(tr, user)))
+		people = append(people, export.TreePart(user.LoginName, t.userFolder(user)))
 	}
-	return fixedFolder(people)
+	return export.FixedFolder(people...)
 }
 
-func fixedFolder(parts []part) folder {
-	return func(context.Context) ([]part, error) { return append([]part(nil), parts...), nil }
+type treeBuilder struct {
+	backup  *Backup
+	tr      *i18n.Translator
+	readers []export.BackupReader
 }
 
-func (b *Backup) userFolder(tr *i18n.Translator, user circlestate.Account) folder {
-	var own, albums, sharedFolders, sites, buckets, services []part
-	for _, sp := range b.Spaces {
-		title, files := strings.ReplaceAll(cmp.Or(sp.Title, sp.Name), "/", "-"), Space{FS: b.Files(sp), isSite: sp.Site != nil}
+func (t treeBuilder) userFolder(user circlestate.Account) export.Folder {
+	var own, albums, sharedFolders, sites []export.Part
+	var buckets, services []circlestate.Space
+	for _, sp := range t.backup.Spaces {
+		title := strings.ReplaceAll(cmp.Or(sp.Title, sp.Name), "/", "-")
+		files := export.Space{FS: t.backup.Files(sp), IsSite: sp.Site != nil}
 		switch {
 		case sp.OwnerID != user.ID || sp.DeletedAt != 0:
 		case sp.ID == user.PersonalSpace:
-			own = []part{
-				treePart(tr.Translate("files.title"), files),
-				optionalPart(tr.Translate("export.calendars"), ownCollections(files, organizer.KindCalendar)),
-				optionalPart(tr.Translate("contacts.title"), ownCollections(files, organizer.KindAddressBook)),
+			own = []export.Part{
+				export.TreePart(t.tr.Translate("files.title"), files),
+				t.readSection(export.SectionCalendars, sp),
+				t.readSection(export.SectionContacts, sp),
 			}
 		case sp.IsService():
-			services = append(services, bucketParts(tr, b, bucket.Bucket{ID: sp.ID, Name: sp.Name})...)
-			if sp.Program() != nil {
-				programs := Programs{TempDir: filepath.Dir(b.tempPath), HasRoom: func(int64) bool { return true }}
-				program := programTree{programs, service.Service{Service: *sp.Site.Service}, backupSpace{backup: b, id: sp.ID}}
-				services = append(services, treePart(tr.Translate("export.program", "name", sp.Name), program))
-			}
+			services = append(services, sp)
 		case sp.Bucket != nil:
-			buckets = append(buckets, bucketParts(tr, b, bucket.Bucket{ID: sp.ID, Name: sp.Name})...)
+			buckets = append(buckets, sp)
 		case sp.Site != nil:
-			sites = append(sites, treePart(title, files))
+			sites = append(sites, export.TreePart(title, files))
 		case sp.IsSharedFolder:
-			sharedFolders = append(sharedFolders, treePart(title, files))
+			sharedFolders = append(sharedFolders, export.TreePart(title, files))
 		default:
 			files.AlbumTitle = sp.Title
-			albums = append(albums, treePart(title, files))
+			albums = append(albums, export.TreePart(title, files))
 		}
 	}
-	return fixedFolder(append(own,
-		optionalPart(tr.Translate("albums.title"), fixedFolder(albums)),
-		optionalPart(tr.Translate("export.folders"), fixedFolder(sharedFolders)),
-		optionalPart(tr.Translate("sites.title"), fixedFolder(sites)),
-		optionalPart(tr.Translate("bucket.title"), fixedFolder(buckets)),
-		optionalPart(tr.Translate("services.title"), fixedFolder(services))))
+	return export.FixedFolder(append(own,
+		export.SectionAlbums.Part(t.tr, export.FixedFolder(albums...)),
+		export.SectionSharedFolders.Part(t.tr, export.FixedFolder(sharedFolders...)),
+		export.SectionSites.Part(t.tr, export.FixedFolder(sites...)),
+		t.readSection(export.SectionBuckets, buckets...),
+		t.readSection(export.SectionServices, services...),
+	)...)
 }
 
-func ownCollections(files Space, kind organizer.CollectionKind) folder {
-	return func(ctx context.Context) ([]part, error) {
-		list, err := organizer.OwnCollections(ctx, files.FS, kind)
-		return Source{Organizer: organizer.New()}.collectionParts(list, kind), err
-	}
+// readSection returns the folder of a section with what the readers find in the given spaces.
+func (t treeBuilder) readSection(section export.Section, spaces ...circlestate.Space) export.Part {
+	return section.Part(t.tr, func(ctx context.Context) (all []export.Part, firstErr error) {
+		for _, sp := range spaces {
+			stored := export.BackupSpace{
+				Space:   sp,
+				Files:   t.backup.Files(sp),
+				Objects: backupSpace{backup: t.backup, id: sp.ID},
+				TempDir: filepath.Dir(t.backup.tempPath),
+			}
+			for _, read := range t.readers {
+				parts, err := read(ctx, t.tr, section, stored)
+				all = append(all, parts...)
+				firstErr = cmp.Or(firstErr, err)
+			}
+		}
+		return all, firstErr
+	})
 }

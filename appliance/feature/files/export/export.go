@@ -3,6 +3,9 @@
 //
 // What redhen stores about a file outside its content, such as a photo's caption, goes into a
 // sidecar: an XMP file that the reader of a tree saves next to the file.
+//
+// This package knows files and albums. Other features add their data with [Source.SetSection], and
+// read it from a backup with a [BackupReader].
 package export
 
 import (
@@ -16,7 +19,6 @@ import (
 	"time"
 
 	"redhen/appliance/feature/albums/album"
-	"redhen/appliance/feature/imports/importer"
 	"redhen/appliance/feature/photos/timeline"
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/filetype"
@@ -63,9 +65,10 @@ type Space struct {
 	// OmitsHidden leaves out the hidden photos that anyone other than HiddenOwner has added.
 	OmitsHidden bool
 	HiddenOwner ident.AccountID
+	// IsSite leaves out all sidecars, because publishing the export again would make them public.
+	IsSite bool
 
-	isSite bool // a site gets no sidecars, because publishing its export again would make them public
-	source Source
+	source *Source
 }
 
 // List implements [Tree].
@@ -118,7 +121,7 @@ func (s Space) entries(ctx context.Context, infos []space.Info, mayHaveUserSidec
 		if !i.IsDir {
 			e.OpenListed = versionOpener(s.FS, i.Path, i.VersionID)
 		}
-		e.HasSidecar = !s.isSite && !i.IsDir && filetype.KindOf(i.Name) != filetype.Sidecar && (!s.annotations(i).IsZero() || reactions[i.Path] != album.ReactionCounts{})
+		e.HasSidecar = !s.IsSite && !i.IsDir && filetype.KindOf(i.Name) != filetype.Sidecar && (!s.annotations(i).IsZero() || reactions[i.Path] != album.ReactionCounts{})
 		if e.HasSidecar && err == nil && reactions[i.Path] == (album.ReactionCounts{}) && i.Props[photometa.RotationProp] == nil && !mayHaveUserSidecar(i.Path) {
 			e.Sidecar = func() []byte { return s.annotations(infos[n]).Sidecar(0, nil) }
 		}
@@ -153,7 +156,7 @@ func (s Space) annotations(i space.Info) photometa.Annotations {
 	_, star, _ := strings.Cut(string(i.Props[space.FavouriteProp]), "\n")
 	a := photometa.Annotations{
 		Caption: string(i.Props[photometa.CaptionProp]), Location: photometa.ParseISO6709(string(i.Props[photometa.LocationProp])),
-		IsDateGuessed: bytes.Equal(i.Props[photometa.TakenAtProp], i.Props[importer.GuessedDateProp]),
+		IsDateGuessed: bytes.Equal(i.Props[photometa.TakenAtProp], i.Props[photometa.GuessedDateProp]),
 		IsFavourite:   slices.Contains([]string{"1", "true"}, strings.TrimSpace(star)), AlbumTitles: timeline.ImportedAlbums(i),
 		Visibility: photometa.ParseVisibility(i.Props[photometa.VisibilityProp]), QuarterTurns: photometa.ParseRotation(i.Props[photometa.RotationProp], i.Size).QuarterTurns(),
 	}
@@ -188,10 +191,10 @@ func (s Space) Open(ctx context.Context, p string, sidecar bool) (io.ReadCloser,
 	for _, name := range []string{p + ".xmp", p + ".XMP", stem + ".xmp", stem + ".XMP"} {
 		if user, err := s.FS.Open(ctx, name); err == nil { // the export also saves or reports the user's sidecar itself
 			defer user.Close()
-			return openBytes(a.Sidecar(orientation, user))
+			return OpenBytes(a.Sidecar(orientation, user))
 		}
 	}
-	return openBytes(a.Sidecar(orientation, nil))
+	return OpenBytes(a.Sidecar(orientation, nil))
 }
 
 // addReactions adds the hearts and comments of a file in an album.
@@ -219,13 +222,14 @@ type seekableFile struct {
 	io.Closer
 }
 
-// openStream returns a file of unknown size whose content write generates.
-func openStream(ctx context.Context, write func(context.Context, io.Writer) error) (io.ReadCloser, int64, error) {
+// OpenStream returns a file of unknown size whose content write generates.
+func OpenStream(ctx context.Context, write func(context.Context, io.Writer) error) (io.ReadCloser, int64, error) {
 	r, w := io.Pipe()
 	go func() { w.CloseWithError(write(ctx, w)) }()
 	return r, -1, nil
 }
 
-func openBytes(b []byte) (io.ReadCloser, int64, error) {
+// OpenBytes returns a file with the content b.
+func OpenBytes(b []byte) (io.ReadCloser, int64, error) {
 	return seekableFile{bytes.NewReader(b), io.NopCloser(nil)}, int64(len(b)), nil
 }

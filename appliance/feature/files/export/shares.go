@@ -11,10 +11,10 @@ import (
 
 // describeShares returns a line of text for each folder that is shared in place with or by the user.
 // The files of such a folder are only in the export of its owner.
-func (p person) describeShares(ctx context.Context) (string, error) {
-	received, err := p.Albums.ListForUser(p.user)
-	own, ownErr := p.Albums.SharedByUser(p.user)
-	files, filesErr := p.ownFiles()
+func (p Person) describeShares(ctx context.Context) (string, error) {
+	received, err := p.source.Albums.ListForUser(p.ID)
+	own, ownErr := p.source.Albums.SharedByUser(p.ID)
+	files, filesErr := p.OwnFiles()
 	var text strings.Builder
 	for _, a := range slices.Concat(own, received) {
 		receivedKey, ownKey := "export.share.received", "export.share.own"
@@ -23,18 +23,18 @@ func (p person) describeShares(ctx context.Context) (string, error) {
 		}
 		switch {
 		case a.Share == nil:
-		case a.OwnerID != p.user:
-			text.WriteString("\r\n" + p.tr.Translate(receivedKey, "folder", a.Title, "name", p.nameOf(a.OwnerID)) + "\r\n")
+		case a.OwnerID != p.ID:
+			text.WriteString("\r\n" + p.Translator.Translate(receivedKey, "folder", a.Title, "name", p.source.nameOf(a.OwnerID)) + "\r\n")
 		case filesErr == nil:
 			node := a.Share.Node()
 			folder, _ := files.Locate(ctx, node[:]) // the title names a folder that cannot be found
-			text.WriteString("\r\n" + p.tr.Translate(ownKey, "folder", cmp.Or(folder.Path, a.Title), "names", p.describeMembers(a.Members[1:])) + "\r\n")
+			text.WriteString("\r\n" + p.Translator.Translate(ownKey, "folder", cmp.Or(folder.Path, a.Title), "names", p.describeMembers(a.Members[1:])) + "\r\n")
 		}
 	}
 	return text.String(), cmp.Or(err, ownErr)
 }
 
-func (p person) describeMembers(members []circlestate.SpaceMember) string {
+func (p Person) describeMembers(members []circlestate.SpaceMember) string {
 	var list []string
 	for _, m := range members {
 		key := "export.share.view"
@@ -43,7 +43,7 @@ func (p person) describeMembers(members []circlestate.SpaceMember) string {
 		} else if m.Permission == circlestate.PermissionAdd {
 			key = "export.share.add"
 		}
-		list = append(list, p.tr.Translate(key, "name", p.nameOf(m.Account)))
+		list = append(list, p.Translator.Translate(key, "name", p.source.nameOf(m.Account)))
 	}
-	return p.tr.JoinList(list)
+	return p.Translator.JoinList(list)
 }

@@ -1,33 +1,57 @@
 package filesui
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"strings"
 
-	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
 )
+
+// Calendars identifies the calendars and address books in a user's own space, which these pages must
+// not delete, move or corrupt. All paths are clean.
+type Calendars interface {
+	// CheckChange returns an error if the entry at path must not be deleted or moved.
+	CheckChange(ctx context.Context, own *space.FS, path string) error
+	// CheckWriteFrom returns an error if a copy of fromPath must not be written to path.
+	CheckWriteFrom(ctx context.Context, own *space.FS, path string, from *space.FS, fromPath string) error
+	// Title returns the title of a calendar or address book, or "" for any other entry.
+	Title(space.Info) string
+}
+
+// ProtectCalendars makes the pages protect calendars and address books. It must be called before the
+// box runs.
+func (p *Pages) ProtectCalendars(calendars Calendars) { p.calendars = calendars }
+
+// calendarTitle returns the title of a calendar or address book, whose folder has a generated name.
+// It returns "" for any other entry.
+func (p *Pages) calendarTitle(info space.Info) string {
+	if p.calendars == nil {
+		return ""
+	}
+	return p.calendars.Title(info)
+}
 
 // checkNotCalendarData returns an error if the entry at filePath is, or contains, a calendar or an
 // address book.
 func (p pathRequest) checkNotCalendarData(filePath string) error {
 	filePath, err := space.Clean(filePath)
-	if err != nil || p.album != nil || p.site != nil {
+	if err != nil || p.calendars == nil || !p.isPersonalSpace() {
 		return err
 	}
-	return p.cfg.Organizer.FileGuard(p.fs).CheckChange(p.R.Context(), filePath)
+	return p.calendars.CheckChange(p.R.Context(), p.fs, filePath)
 }
 
 // checkIncoming returns an error if writing the file from of source to the path to would corrupt an
 // event or contact.
 func (p pathRequest) checkIncoming(source pathRequest, from, to string) error {
 	to, err := space.Clean(to)
-	if err != nil || p.album != nil || p.site != nil {
+	if err != nil || p.calendars == nil || !p.isPersonalSpace() {
 		return err
 	}
-	return p.cfg.Organizer.FileGuard(p.fs).CheckWriteFrom(p.R.Context(), to, source.fs, from)
+	return p.calendars.CheckWriteFrom(p.R.Context(), p.fs, to, source.fs, from)
 }
 
 // moveEntry moves or renames a file or folder, unless it is a calendar or address book.
@@ -57,7 +81,7 @@ func isCalendarDataError(err error) bool {
 func (p pathRequest) renderDeleteRefused() error {
 	body := page.Message{Title: p.Translate("files.protected.title"), Text: p.Translate("trouble.calendar-protected.what"),
 		Link: "/calendar", LinkText: p.Translate("files.protected.calendar")}
-	if top, _, _ := strings.Cut(strings.TrimPrefix(p.path, "/"), "/"); strings.EqualFold(top, string(organizer.KindAddressBook)) {
+	if top, _, _ := strings.Cut(strings.TrimPrefix(p.path, "/"), "/"); strings.EqualFold(top, space.ContactsFolder) {
 		body.Link, body.LinkText = "/contacts", p.Translate("files.protected.contacts")
 	}
 	p.W.WriteHeader(http.StatusForbidden)

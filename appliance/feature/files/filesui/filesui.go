@@ -12,11 +12,8 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/feature/albums/album"
-	"redhen/appliance/feature/buckets/bucket"
-	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/feature/files/export"
 	"redhen/appliance/feature/photos/photolib"
-	"redhen/appliance/feature/sitehost/site"
 	"redhen/appliance/files/audience"
 	"redhen/appliance/files/rewind"
 	"redhen/appliance/files/space"
@@ -70,9 +67,6 @@ type Config struct {
 
 	// Albums holds the albums of the circle. If it is nil, users have only their own files.
 	Albums *album.Albums
-	// Sites holds the sites of the circle, which their authors can also browse as folders. It may
-	// be nil.
-	Sites *site.Sites
 	// ThumbnailGenerator is the thumbnail generator that the whole box shares. If it is nil, the pages
 	// create their own.
 	ThumbnailGenerator *thumbnail.Generator
@@ -84,15 +78,10 @@ type Config struct {
 	PhotoLibrary *photolib.Library
 	// Rewind takes folders back in time. If it is nil, the pages do not offer that.
 	Rewind *rewind.Service
-	// Organizer identifies calendars and address books, which these pages must not delete or move.
-	// If it is nil, they are ordinary files.
-	Organizer *organizer.Organizer
 	// Storage measures used and free storage. If it is nil, there is no storage bar or page.
 	Storage StorageMeter
 	// Export provides the contents of ZIP archives. The download of all of a user's data requires it.
-	Export export.Source
-	// Buckets holds the buckets that the storage page lists. It may be nil.
-	Buckets *bucket.Buckets
+	Export *export.Source
 }
 
 // Pages serves the file pages. It is safe for concurrent use.
@@ -106,6 +95,11 @@ type Pages struct {
 	ownGrants     *recent.Cache[*audience.Grants]
 	copyIndexes   *recent.Cache[album.CopyIndex]
 	rewindJobs    sync.Map // from ident.ShardID to *page.Job[rewindProgress]
+
+	// Other features set these fields before the box runs.
+	sites          Sites     // nil without websites
+	calendars      Calendars // nil if calendars and address books are ordinary files
+	storageListers []StorageLister
 }
 
 // New returns the file pages for cfg.

@@ -15,24 +15,43 @@ import (
 // retainedUsageTimeout is how long the storage page waits for spaces that other boxes store.
 const retainedUsageTimeout = 5 * time.Second
 
-// retainedSpace is the part of the storage page that says what can be freed in one space.
-type retainedSpace struct {
+// RetainedSpace is the part of the storage page that says what can be freed in one space.
+type RetainedSpace struct {
 	Title     string
-	Rows      []retainedRow
+	Rows      []RetainedRow
 	RewindURL string // set if only a rewind can restore some of the content
 }
 
-// retainedRow is one kind of retained content. URL is empty if the content cannot be freed yet.
-type retainedRow struct{ Text, URL string }
+// RetainedRow is one kind of retained content. URL is empty if the content cannot be freed yet.
+type RetainedRow struct{ Text, URL string }
+
+// StorageLister returns what the user's data other than files takes of the user's quota, and whether
+// the list is complete.
+type StorageLister func(context.Context, *page.Request) (list []RetainedSpace, isComplete bool)
+
+// AddStorageLister adds entries to the end of the storage page. It must be called before the box runs.
+func (p *Pages) AddStorageLister(list StorageLister) {
+	p.storageListers = append(p.storageListers, list)
+}
+
+func (r *pageRequest) listOtherStorage(ctx context.Context) (all []RetainedSpace, isComplete bool) {
+	isComplete = true
+	for _, lister := range r.storageListers {
+		list, ok := lister(ctx, r.Request)
+		all = append(all, list...)
+		isComplete = isComplete && ok
+	}
+	return all, isComplete
+}
 
 // listRetained returns what the trash and the old versions of the user's spaces take, and what the
-// user's buckets take. The notes say what is missing from the list or cannot be freed, if anything.
-func (r *pageRequest) listRetained() (list []retainedSpace, notes []string) {
+// user's other data takes. The notes say what is missing from the list or cannot be freed, if anything.
+func (r *pageRequest) listRetained() (list []RetainedSpace, notes []string) {
 	ctx, cancel := context.WithTimeout(r.R.Context(), retainedUsageTimeout)
 	defer cancel()
 	usage, isComplete := r.cfg.TrashPurger.ListUsage(ctx, r.UserSession.Account)
-	buckets, hasAllBuckets := r.listOwnBuckets(ctx)
-	if !isComplete || !hasAllBuckets {
+	others, hasAllOthers := r.listOtherStorage(ctx)
+	if !isComplete || !hasAllOthers {
 		notes = append(notes, r.Translate("retained.incomplete"))
 	}
 	canPurgeVersions := r.cfg.TrashPurger.ProtectsRecentContent()
@@ -40,13 +59,13 @@ func (r *pageRequest) listRetained() (list []retainedSpace, notes []string) {
 		notes = append(notes, r.Translate("retained.outdated"))
 	}
 	for _, u := range usage {
-		s, trashURL := retainedSpace{Title: u.Title}, pathRequest{spaceName: u.Name}.urlFor("/removed", "")
+		s, trashURL := RetainedSpace{Title: u.Title}, pathRequest{spaceName: u.Name}.urlFor("/removed", "")
 		if u.Name == r.UserSession.LoginName {
 			s.Title = r.Translate("files.title")
 		}
 		add := func(exists bool, key string, bytes int64, url string) {
 			if exists {
-				s.Rows = append(s.Rows, retainedRow{r.Translate(key, "bytes", r.Translator.FormatBytes(bytes)), url})
+				s.Rows = append(s.Rows, RetainedRow{r.Translate(key, "bytes", r.Translator.FormatBytes(bytes)), url})
 			}
 		}
 		add(u.ListedBytes > 0, "retained.listed", u.ListedBytes, trashURL)
@@ -60,7 +79,7 @@ func (r *pageRequest) listRetained() (list []retainedSpace, notes []string) {
 		}
 		list = append(list, s)
 	}
-	return append(list, buckets...), notes
+	return append(list, others...), notes
 }
 
 // countHiddenItems returns how many items have left the listing of the trash but are still stored.

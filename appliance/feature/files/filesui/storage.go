@@ -81,7 +81,7 @@ type storageBody struct {
 	LimitTexts        []string // say what limits the user's storage
 	BackupWarning     string   // set if files wait for a backup, or other houses have far less room than Bar shows
 	TrashURL          string
-	Retained          []retainedSpace
+	Retained          []RetainedSpace
 	RetainedNotes     []string
 	IsKeeperOfThisBox bool
 }

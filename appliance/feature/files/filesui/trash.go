@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"slices"
 
-	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/trash"
 	"redhen/appliance/frontend/page"
@@ -115,7 +114,7 @@ func (p pathRequest) newTrashRow(item space.TrashItem, deletedBy, cursor string)
 	daysLeft := max(1, int(math.Ceil(item.ExpiresAt().Sub(p.Now()).Hours()/24)))
 	row := trashRow{entryRow: p.newEntryRow(item.Info, true), NodeID: item.NodeID.String(), DeletedAt: p.FormatTime(item.DeletedAt), DeletedBy: deletedBy,
 		ExpiryText: p.Translate("removed.expires", "n", daysLeft), FromRejectedWrite: item.IsRejectedWrite, PurgedFileCount: item.PurgedFileCount}
-	row.DisplayName = cmp.Or(string(item.Props[organizer.TitleProp]), row.DisplayName)                                   // the folder of a calendar or address book has a generated name
+	row.DisplayName = cmp.Or(p.calendarTitle(item.Info), row.DisplayName)
 	if row.ThumbnailURL != "" || !item.IsDir && photometa.IsPhotoOrVideo(item.Name) && !photometa.IsHidden(item.Props) { // a browser may have uploaded a thumbnail that no box can generate
 		params := url.Values{"version": {item.VersionID.String()}, "from": {cursor}}
 		row.ThumbnailURL = p.urlFor("/removed", row.NodeID) + "/thumbnail?" + params.Encode()

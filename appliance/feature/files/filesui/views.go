@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/media/filetype"
@@ -120,7 +119,7 @@ func loadRecent(ctx context.Context, fs *space.FS) (found listing, _ error) {
 		for _, info := range entries {
 			switch {
 			case info.Name[0] == '.' || filetype.IsSystemFile(info.Name) || photometa.ParseVisibility(info.Props[photometa.VisibilityProp]) != photometa.Visible:
-			case info.Path == "/"+string(organizer.KindCalendar) || info.Path == "/"+string(organizer.KindAddressBook):
+			case info.Path == "/"+space.CalendarsFolder || info.Path == "/"+space.ContactsFolder:
 			case info.IsDir:
 				dirs = append(dirs, info.Path)
 			default:

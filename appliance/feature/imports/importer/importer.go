@@ -38,9 +38,8 @@ const (
 	// ImportedVisibilityProp records that an import hid or archived the photo. If the user moves the
 	// photo back to the timeline, a later import leaves it there.
 	ImportedVisibilityProp = "redhen:imported-visibility"
-	// GuessedDateProp repeats the value of [photometa.TakenAtProp] if an import guessed that date, for
-	// example from the upload time. The two differ once a user has set the date.
-	GuessedDateProp = "redhen:guessed-date"
+	// GuessedDateProp records that an import guessed the photo's date.
+	GuessedDateProp = photometa.GuessedDateProp
 	// SourceFolderProp holds the folder in which the photo was found in the import source. It is
 	// set only if the source has no sidecar (metadata file) for the photo.
 	SourceFolderProp = "redhen:folder"

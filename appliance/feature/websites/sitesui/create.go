@@ -126,7 +126,7 @@ func (q *request) sitesCopiedFrom(userFS *space.FS, dir space.Info) (list []file
 		}
 		state, _ := siteReq.draftPublisher.State(ctx) // on error, skip the site; its overview page reports the error
 		if o := state.SourceFolder; o != nil && o.Space == userFS.Identity().Shard && o.NodeID == dir.NodeID.String() {
-			list = append(list, filesui.NewSiteLink(s))
+			list = append(list, newSiteLink(s))
 		}
 	}
 	return list

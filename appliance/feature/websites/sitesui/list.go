@@ -55,7 +55,7 @@ func (q *request) loadSiteList() (b siteListData, err error) {
 // siteListEntry returns the list entry for s. For an editor of the site, the entry says who may
 // view the site. For other users it lists the editors by the display names in names.
 func (q *request) siteListEntry(s site.Site, names map[ident.AccountID]string) filesui.SiteLink {
-	l := filesui.NewSiteLink(s)
+	l := newSiteLink(s)
 	if l.Description = q.editorsByline(s, names); s.HasEditor(q.UserSession.Account) {
 		l.Description = q.Translate(audienceInfos()[s.Audience].statusKey)
 	}
@@ -115,7 +115,7 @@ func (q *request) handleRestoreSite(f *page.Form) error {
 		return q.redirectWithResult(err, "/sites", "", page.Flash{})
 	}
 	s, err := q.Sites.ByName(f.Get("site"))
-	return q.redirectWithResult(err, "/sites", filesui.NewSiteLink(s).URL, page.Flash{Text: q.Translate("album.back.done", "title", s.Title)})
+	return q.redirectWithResult(err, "/sites", newSiteLink(s).URL, page.Flash{Text: q.Translate("album.back.done", "title", s.Title)})
 }
 
 func menuEntry(q *page.Request) (page.MenuEntry, bool) {

@@ -187,7 +187,7 @@ func (s *siteRequest) newSiteHeader() siteHeader {
 	return siteHeader{s.site.Name, s.site.Title, s.overviewURL(), s.unavailableReason(s.Sites.CheckCanCommit())}
 }
 
-func (s *siteRequest) overviewURL() string { return filesui.NewSiteLink(s.site).URL }
+func (s *siteRequest) overviewURL() string { return newSiteLink(s.site).URL }
 
 // renderSitePage renders a page about the site. The heading is empty for the overview page.
 func (s *siteRequest) renderSitePage(name, heading string, f *page.Form, body any) error {
