@@ -36,7 +36,7 @@ func independentLayers() map[string][]string {
 // in a slash stands for all packages below it.
 func allowedImporters() map[string][]string {
 	return map[string][]string{
-		"github.com/libp2p/go-libp2p": {"cmd/redhen/e2e/nat", "provision/p2p", "provision/p2p/", "provision/p2p/p2ptest", "provision/pair", "provision/p2p/rendezvous", "raftnode/network/transport"},
+		"github.com/libp2p/go-libp2p": {"cmd/redhen/e2e/nat", "provision/p2p", "provision/p2p/", "provision/p2p/p2ptest", "provision/pair", "provision/p2p/rendezvous", "raftnode/network/transport/p2ptransport"},
 		"go.etcd.io/raft/":            {"raftnode", "raftnode/replica/replicadir", "raftnode/replica/replicadir/", "raftnode/fsm/entry", "raftnode/fsm/confstate", "raftnode/storage/raftlog", "raftnode/replica/recovery", "raftnode/network/transport", "raftnode/raftnodetest"},
 		"go.etcd.io/bbolt":            {"raftnode/storage/kv", "raftnode/replica/journal"},
 		"github.com/mdlayher/":        {"board", "board/", "images/vmtest/wifilab/labinit"},

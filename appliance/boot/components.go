@@ -33,7 +33,7 @@ import (
 	"redhen/provision/statedir"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/p2ptransport"
 	"redhen/raftnode/replica/recovery"
 )
 
@@ -72,7 +72,7 @@ func (a *Appliance) openNetworkAndRaftNode() (err error) {
 	if a.core.Host, err = p2p.New(hostConfig); err != nil {
 		return permanentError{err}
 	}
-	if a.core.Transport, err = transport.New(transport.Config{Host: a.core.Host, Logger: a.log}); err != nil {
+	if a.core.Transport, err = p2ptransport.New(p2ptransport.Config{Host: a.core.Host, Logger: a.log}); err != nil {
 		return err
 	}
 	var ctx context.Context

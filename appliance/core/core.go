@@ -36,7 +36,7 @@ import (
 	"redhen/provision/roster"
 	"redhen/provision/statedir"
 	"redhen/raftnode"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/p2ptransport"
 	"redhen/raftnode/storage/chunk"
 	"redhen/raftnode/storage/uptime"
 )
@@ -58,7 +58,7 @@ type Core struct {
 
 	Node      *raftnode.Node
 	Host      *p2p.Host
-	Transport *transport.P2PNetwork
+	Transport *p2ptransport.P2PNetwork
 	Chunks    *chunk.Store
 
 	Circle *circle.Circle

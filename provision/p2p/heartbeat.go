@@ -14,7 +14,6 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/netaddr"
-	"redhen/provision/p2p/p2papi"
 	"redhen/provision/sleep"
 	"redhen/provision/wire"
 )
@@ -289,7 +288,7 @@ func (h *Host) handleHeartbeats(_ context.Context, _ ident.BoxID, s Stream) {
 // changes when the connection migrates to a new path. It returns the zero value if the stream does
 // not use QUIC.
 func remoteQUICAddr(s Stream) netip.AddrPort {
-	q := p2papi.QUICConn(s)
+	q := QUICConn(s)
 	if q == nil {
 		return netip.AddrPort{}
 	}

@@ -28,4 +28,5 @@ type Host interface {
 	DisconnectPairingPartner(p2papi.PairingTarget)
 	WaitForRoute(ctx context.Context, box ident.BoxID, timeout time.Duration)
 	Open(ctx context.Context, to ident.BoxID, protocol string) (p2papi.Stream, error)
+	IsOverLink(p2papi.Stream) bool
 }

@@ -258,7 +258,7 @@ func (j *Joiner) sendApplication(ctx context.Context, s p2papi.Stream) (c challe
 	if g, err = j.requestCircleInfo(s, c, tr, key); err != nil {
 		return c, g, err
 	}
-	if !p2papi.IsOverLink(s) {
+	if !j.Host.IsOverLink(s) {
 		return c, g, p2papi.ErrOnlyPublicRelay // the inviter now knows that this box is trying
 	}
 	app, keeper := j.Application, ident.Key{}

@@ -93,7 +93,7 @@ type AuthenticatedBox struct {
 // message.
 func (inviter *Inviter) AcceptTicketStream(from ident.BoxID, s p2papi.Stream) (AuthenticatedBox, error) {
 	s.SetDeadline(time.Now().Add(messageTimeout))
-	if !p2papi.IsOverLink(s) {
+	if !inviter.cfg.Host.IsOverLink(s) {
 		return AuthenticatedBox{}, p2papi.ErrOnlyPublicRelay
 	}
 	c, err := inviter.authenticateRemote(from, s)

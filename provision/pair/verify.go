@@ -34,7 +34,7 @@ func (inviter *Inviter) verifyJoiner(state *roster.State, t ticketRecord, h hell
 		return nil, err
 	}
 	raw, err := wire.ReadFrame(s, maxApplicationSize)
-	if !p2papi.IsOverLink(s) {
+	if !inviter.cfg.Host.IsOverLink(s) {
 		// A box that was admitted now might never link, and would have used up the ticket.
 		inviter.cfg.Host.RecordRelayedContact(from, t.ID)
 		return nil, errRetryJoin

@@ -1,7 +1,7 @@
 // Package p2papi declares the types, limits and errors in the interface of [p2p.Host].
 //
 // A package that only uses a host imports this package instead of p2p, so that its tests link
-// neither the libp2p host nor the DHT. Of libp2p, this package imports only interfaces.
+// neither libp2p nor QUIC.
 package p2papi
 
 import (

@@ -1,12 +1,8 @@
 package p2papi
 
 import (
-	"errors"
 	"io"
 	"time"
-
-	"github.com/libp2p/go-libp2p/core/network"
-	"github.com/quic-go/quic-go"
 )
 
 // Stream is an ordered, encrypted, bidirectional byte stream to another box. Close ends the writing
@@ -19,8 +15,6 @@ type Stream interface {
 	SetReadDeadline(time.Time) error
 	SetWriteDeadline(time.Time) error
 }
-
-var _ Stream = network.Stream(nil)
 
 // ProtocolAccess specifies which peers may open streams for a protocol.
 type ProtocolAccess int
@@ -47,25 +41,3 @@ const (
 	// AllowRelayUsers admits the same boxes as AllowRelayTenants, and their unlock identities.
 	AllowRelayUsers
 )
-
-// QUICConn returns the QUIC connection that carries s. It returns nil if s uses TCP or a relay.
-func QUICConn(s Stream) *quic.Conn {
-	var conn *quic.Conn
-	if ns, ok := s.(network.Stream); ok && ns.Conn().As(&conn) {
-		return conn
-	}
-	return nil
-}
-
-// IsOverLink reports whether s uses a connection that counts as a link, rather than a public relay.
-func IsOverLink(s Stream) bool {
-	n, ok := s.(network.Stream)
-	return !ok || !n.Conn().Stat().Limited
-}
-
-// IsRemoteReset reports whether err means that the remote box reset the stream, as it does when it
-// rejects an unknown peer. A broken connection does not count as a reset.
-func IsRemoteReset(err error) bool {
-	reset, ok := errors.AsType[*network.StreamError](err)
-	return ok && reset.Remote
-}

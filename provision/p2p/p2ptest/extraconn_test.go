@@ -13,7 +13,6 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
-	"redhen/provision/p2p/p2papi"
 )
 
 func TestExtraConns_AreLimitedAndOnlyForMembers(t *testing.T) {
@@ -36,7 +35,7 @@ func TestExtraConns_AreLimitedAndOnlyForMembers(t *testing.T) {
 		var conns []*quic.Conn
 		dialAndCountOpen := func(to *Box, attempts int) (open int) {
 			for range attempts {
-				if conn, err := a.DialExtraConn(t.Context(), to.Self(), p2papi.QUICConn(s)); err == nil {
+				if conn, err := a.DialExtraConn(t.Context(), to.Self(), p2p.QUICConn(s)); err == nil {
 					conns = append(conns, conn)
 				}
 			}

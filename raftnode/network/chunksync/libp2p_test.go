@@ -11,6 +11,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/p2ptransport"
 )
 
 func TestSyncer_OverLibp2pHosts(t *testing.T) {
@@ -27,7 +28,7 @@ func TestSyncer_OverLibp2pHosts(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p, err := transport.New(transport.Config{Host: h})
+		p, err := p2ptransport.New(p2ptransport.Config{Host: h})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,7 +1,7 @@
 // Package transport carries data between the boxes of a circle. Frames are unreliable messages,
 // such as those of Raft. Streams are reliable and carry larger transfers, called bulk data.
-// [P2PNetwork] implements the transport over libp2p, and package transporttest implements it in
-// memory for tests.
+// Package p2ptransport implements the transport over libp2p, and package transporttest implements it
+// in memory for tests.
 package transport
 
 import (

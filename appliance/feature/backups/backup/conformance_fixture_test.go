@@ -18,7 +18,7 @@ import (
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/testtier/testkit"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/p2ptransport"
 	"redhen/raftnode/storage/chunk"
 )
 
@@ -68,7 +68,7 @@ func (b *partnerBox) start() {
 	service := partner.New(partner.Config{
 		BoxKey:    key,
 		Host:      host.Host,
-		Transport: testkit.Value(transport.New(transport.Config{Host: host.Host})),
+		Transport: testkit.Value(p2ptransport.New(p2ptransport.Config{Host: host.Host})),
 		StateFile: filepath.Join(b.dir, "partners"),
 		Dir:       filepath.Join(b.dir, "backups"),
 		Name:      func() string { return b.name },

@@ -24,7 +24,7 @@ import (
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/testtier"
 	"redhen/provision/testtier/testkit"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/p2ptransport"
 )
 
 const gigabyte = 1_000_000_000
@@ -60,7 +60,7 @@ func startBox(t *testing.T, name string, m *p2ptest.Machine) *box {
 func (b *box) start() {
 	b.host = p2ptest.StartBox(b.t, b.machine, p2p.Config{Key: b.key})
 	b.Service = New(Config{
-		BoxKey: b.key, Host: b.host.Host, Transport: testkit.Value(transport.New(transport.Config{Host: b.host.Host})),
+		BoxKey: b.key, Host: b.host.Host, Transport: testkit.Value(p2ptransport.New(p2ptransport.Config{Host: b.host.Host})),
 		StateFile: filepath.Join(b.dir, "partners"), Dir: filepath.Join(b.dir, "backups"), Logger: slog.New(slog.DiscardHandler),
 		Name: func() string { return b.name },
 		Disk: func() (limit, free, reserve int64) { return 9 * gigabyte, 6 * gigabyte, 1_000_000 },

@@ -19,7 +19,7 @@ import (
 	"redhen/provision/pair"
 	"redhen/provision/pair/ticket"
 	"redhen/provision/sleep"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/p2ptransport"
 )
 
 // The distances of the hosts' ports from the port of the box.
@@ -69,7 +69,7 @@ func guestKey(t ticket.Ticket) ident.Key { return deriveKey(t.Secret[:], "guest"
 // host is a running backup host.
 type host struct {
 	*p2p.Host
-	network *transport.P2PNetwork
+	network *p2ptransport.P2PNetwork
 	stop    func()
 	users   int // of a sending host; guarded by Service.hostMu
 }

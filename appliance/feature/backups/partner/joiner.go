@@ -15,7 +15,7 @@ import (
 	"redhen/provision/p2p/netaddr"
 	"redhen/provision/pair"
 	"redhen/provision/pair/ticket"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/p2ptransport"
 )
 
 // JoinOptions holds the optional arguments of [Service.Join].
@@ -202,7 +202,7 @@ func DialForExtract(ctx context.Context, cfg p2p.Config, ticketText string, prog
 		return nil, err
 	}
 	defer settings.Close()
-	network, err := transport.New(transport.Config{Host: settings, Logger: cfg.Logger})
+	network, err := p2ptransport.New(p2ptransport.Config{Host: settings, Logger: cfg.Logger})
 	if err != nil {
 		return nil, err
 	}

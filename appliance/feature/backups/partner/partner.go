@@ -18,7 +18,7 @@ import (
 	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
-	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/p2ptransport"
 )
 
 // The errors of this package that take no arguments.
@@ -42,7 +42,7 @@ var (
 type Config struct {
 	BoxKey    ident.Key
 	Host      *p2p.Host // the box's own host, whose settings the backup hosts follow
-	Transport *transport.P2PNetwork
+	Transport *p2ptransport.P2PNetwork
 	StateFile string // holds secrets
 	Dir       string // holds the partners' backups and addresses
 	// Name returns the name under which partners know this box, or "" while it is in no circle.

@@ -31,6 +31,7 @@ import (
 // Host is the part of the box's network host that a merge uses. [p2p.Host] implements it.
 type Host interface {
 	pair.Host
+	IsRemoteReset(error) bool
 	LinkStatuses() []p2papi.LinkStatus
 	SetMembers([]p2papi.Member) error
 	AddrRecords() [][]byte

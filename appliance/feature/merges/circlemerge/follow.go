@@ -123,7 +123,7 @@ func (m *mergedCircleMover) poll(ctx context.Context, s *inviterSession) (err er
 		}
 		queryErr := m.queryAndMoveIfMerged(ctx, e.Preview.InvitingBox, mine)
 		err = errors.Join(err, queryErr)
-		notMerged := !m.isMergeKnown && (queryErr == nil || p2papi.IsRemoteReset(queryErr)) // a stream reset also means "not merged": the inviting box resets this box's streams until it commits the merge
+		notMerged := !m.isMergeKnown && (queryErr == nil || m.cfg.Host.IsRemoteReset(queryErr)) // a stream reset also means "not merged": the inviting box resets this box's streams until it commits the merge
 		if notMerged && m.isContactBoxOfflineTooLong() {
 			m.log.Info("merge canceled: the applicant is offline", "box", e.ContactBox.Short())
 			return m.proposeStep(ctx, circlestate.UpdatePendingMerge{Step: circlestate.MergeStepCancel, Ticket: e.Ticket, CancelReason: ReasonContactBoxOffline, ConfirmUnfreeze: true})

@@ -1,7 +1,8 @@
-package transport
+package p2ptransport
 
-// The tests that use transporttest are in package transport_test, because transporttest imports
-// this package. This file exports what they need.
+import "redhen/raftnode/network/transport"
+
+// This file exports what the tests in package p2ptransport_test need.
 
 const (
 	FrameService        = frameService
@@ -20,7 +21,7 @@ func (p *P2PNetwork) Host() Host { return p.cfg.Host }
 
 // PaceWithFullWindow returns s as a paced stream whose congestion window other streams have already
 // filled.
-func PaceWithFullWindow(s Stream) Stream {
+func PaceWithFullWindow(s transport.Stream) transport.Stream {
 	p := newPacer()
 	p.markProbingActive()
 	p.recordSent(1 << 20)

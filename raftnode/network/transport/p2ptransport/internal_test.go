@@ -1,10 +1,12 @@
-package transport
+package p2ptransport
 
 import (
 	"bytes"
 	"slices"
 	"testing"
 	"time"
+
+	"redhen/raftnode/network/transport"
 )
 
 // TestFrameQueue_DropsOldestFrames checks that the queue for an offline box uses bounded memory and
@@ -18,9 +20,9 @@ func TestFrameQueue_DropsOldestFrames(t *testing.T) {
 		t.Errorf("got frame %v of %d, want the sixth", frame, len(l.frames))
 	}
 	for range 10 {
-		l.enqueue(make([]byte, MaxFrameSize))
+		l.enqueue(make([]byte, transport.MaxFrameSize))
 	}
-	if l.queuedBytes > maxQueuedBytes || len(l.frames) != maxQueuedBytes/MaxFrameSize {
+	if l.queuedBytes > maxQueuedBytes || len(l.frames) != maxQueuedBytes/transport.MaxFrameSize {
 		t.Errorf("%d frames of %d bytes wait", len(l.frames), l.queuedBytes)
 	}
 	for range len(l.frames) {

@@ -1,6 +1,6 @@
 //go:build !race || long
 
-package transport_test
+package p2ptransport_test
 
 import (
 	"math/rand/v2"

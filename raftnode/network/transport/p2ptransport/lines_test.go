@@ -1,6 +1,6 @@
 //go:build !race
 
-package transport_test
+package p2ptransport_test
 
 import (
 	"testing"

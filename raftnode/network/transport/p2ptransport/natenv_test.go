@@ -1,6 +1,6 @@
 //go:build !race || long
 
-package transport_test
+package p2ptransport_test
 
 import (
 	"bytes"
@@ -19,6 +19,7 @@ import (
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/p2ptransport"
 )
 
 // testLine describes the path between two houses.
@@ -33,7 +34,7 @@ type testLine struct {
 // natBox is a libp2p host with its transport, behind a port-restricted NAT.
 type natBox struct {
 	*p2ptest.Box
-	net     *transport.P2PNetwork
+	net     *p2ptransport.P2PNetwork
 	router  *p2ptest.Router
 	machine *p2ptest.Machine
 	faults  *lineFaults
@@ -133,9 +134,9 @@ func (e *natEnv) startBox(internet *p2ptest.Network, old bool) natBox {
 	b := natBox{router: internet.AddRouter(p2ptest.PortRestricted), faults: newLineFaults()}
 	b.machine = b.router.AddMachine()
 	b.Box = e.startHost(b.machine, b.faults)
-	var host transport.Host = countingHost{b.Host, e}
+	var host p2ptransport.Host = countingHost{b.Host, e}
 	if old {
-		host = struct{ transport.Host }{b.Host}
+		host = struct{ p2ptransport.Host }{b.Host}
 	}
 	var stop func()
 	b.net, stop = startP2PNetwork(e.t, host)

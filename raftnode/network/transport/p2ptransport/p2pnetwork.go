@@ -1,4 +1,6 @@
-package transport
+// Package p2ptransport implements [transport.Network] over libp2p. It is separate from package
+// transport so that the users of that interface link neither libp2p nor QUIC.
+package p2ptransport
 
 import (
 	"bufio"
@@ -17,6 +19,7 @@ import (
 	"redhen/provision/p2p/p2papi"
 	"redhen/provision/sleep"
 	"redhen/provision/wire"
+	"redhen/raftnode/network/transport"
 	"redhen/raftnode/network/transport/stripe"
 )
 
@@ -58,7 +61,7 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// P2PNetwork implements [Network] over libp2p. Frames (small unreliable messages, such as those of
+// P2PNetwork implements [transport.Network] over libp2p. Frames (small unreliable messages, such as those of
 // Raft) to a box are sent on one stream, which is reopened whenever it breaks. If frames wait too
 // long or too many are queued, the oldest are dropped. All other streams carry bulk data, which is
 // paced so that it fills the uplink without delaying frames.
@@ -78,7 +81,7 @@ type P2PNetwork struct {
 	spawn          func(task func(context.Context)) // nil unless Run is running
 }
 
-var _ Network = (*P2PNetwork)(nil)
+var _ transport.Network = (*P2PNetwork)(nil)
 
 // New returns a network that sends and receives frames while [P2PNetwork.Run] is running.
 func New(cfg Config) (*P2PNetwork, error) {
@@ -130,9 +133,9 @@ func (p *P2PNetwork) Run(ctx context.Context) error {
 	return nil
 }
 
-// Send implements [Network]. A frame larger than [MaxFrameSize] is logged and dropped.
+// Send implements [transport.Network]. A frame larger than [transport.MaxFrameSize] is logged and dropped.
 func (p *P2PNetwork) Send(to ident.BoxID, frame []byte) {
-	if len(frame) > MaxFrameSize {
+	if len(frame) > transport.MaxFrameSize {
 		p.cfg.Logger.Error("frame too large", "box", to.Short(), "bytes", len(frame))
 		return
 	}
@@ -156,20 +159,20 @@ func (p *P2PNetwork) sendQueueFor(to ident.BoxID) *frameQueue {
 	return l
 }
 
-// Receive implements [Network].
+// Receive implements [transport.Network].
 func (p *P2PNetwork) Receive(fn func(from ident.BoxID, frame []byte)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.onFrame = fn
 }
 
-// Dial implements [Network].
-func (p *P2PNetwork) Dial(ctx context.Context, to ident.BoxID, service string) (Stream, error) {
+// Dial implements [transport.Network].
+func (p *P2PNetwork) Dial(ctx context.Context, to ident.BoxID, service string) (transport.Stream, error) {
 	s, err := p.openStream(ctx, to, service)
 	if err != nil {
 		return nil, translateDialError(err)
 	}
-	return newPacedStream(s, p.pacerFor(to), p.uplink, IsKeeperTraffic(ctx)), nil
+	return newPacedStream(s, p.pacerFor(to), p.uplink, transport.IsKeeperTraffic(ctx)), nil
 }
 
 // translateDialError converts an error from opening a libp2p stream to one of this package's
@@ -178,15 +181,15 @@ func translateDialError(err error) error {
 	var unknown multistream.ErrNotSupported[protocol.ID]
 	switch {
 	case errors.As(err, &unknown):
-		return fmt.Errorf("%w: %w", ErrServiceNotOffered, err)
+		return fmt.Errorf("%w: %w", transport.ErrServiceNotOffered, err)
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return err
 	}
-	return fmt.Errorf("%w: %w", ErrUnreachable, err)
+	return fmt.Errorf("%w: %w", transport.ErrUnreachable, err)
 }
 
-// Handle implements [Network]. Only members of the circle may use the service.
-func (p *P2PNetwork) Handle(service string, fn func(context.Context, ident.BoxID, Stream)) {
+// Handle implements [transport.Network]. Only members of the circle may use the service.
+func (p *P2PNetwork) Handle(service string, fn func(context.Context, ident.BoxID, transport.Stream)) {
 	handler := func(ctx context.Context, from ident.BoxID, s p2papi.Stream) {
 		stream := newPacedStream(s, p.pacerFor(from), p.uplink, false)
 		defer stream.Close()
@@ -266,7 +269,7 @@ func (p *P2PNetwork) receiveFrames(ctx context.Context, from ident.BoxID, s p2pa
 	defer in.readMu.Unlock()
 	r := bufio.NewReaderSize(s, 16<<10)
 	for {
-		frame, err := wire.ReadFrame(r, MaxFrameSize)
+		frame, err := wire.ReadFrame(r, transport.MaxFrameSize)
 		if err != nil {
 			return
 		}

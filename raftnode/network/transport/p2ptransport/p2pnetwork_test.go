@@ -1,4 +1,4 @@
-package transport_test
+package p2ptransport_test
 
 import (
 	"context"
@@ -18,6 +18,7 @@ import (
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/p2papi"
 	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/p2ptransport"
 	"redhen/raftnode/network/transport/transporttest"
 )
 
@@ -33,7 +34,7 @@ func advanceTime(d time.Duration) {
 	synctest.Wait()
 }
 
-// memHost implements [transport.Host] on top of a [transporttest.MemNetwork].
+// memHost implements [p2ptransport.Host] on top of a [transporttest.MemNetwork].
 type memHost struct {
 	net transport.Network
 	mu  sync.Mutex
@@ -42,7 +43,7 @@ type memHost struct {
 	changed            chan struct{}
 }
 
-var _ transport.Host = (*memHost)(nil)
+var _ p2ptransport.Host = (*memHost)(nil)
 
 func (h *memHost) Open(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error) {
 	s, err := h.net.Dial(ctx, to, protocol)
@@ -51,7 +52,7 @@ func (h *memHost) Open(ctx context.Context, to ident.BoxID, protocol string) (p2
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if protocol == transport.ProtocolForService(transport.FrameService) {
+	if protocol == p2ptransport.ProtocolForService(p2ptransport.FrameService) {
 		h.frameStreamsOpened++
 	}
 	return s, nil
@@ -80,10 +81,10 @@ func (h *memHost) signalChange() {
 	h.changed = make(chan struct{})
 }
 
-// startP2PNetwork runs a [transport.P2PNetwork] on the given host until stop is called.
-func startP2PNetwork(t *testing.T, h transport.Host) (p *transport.P2PNetwork, stop func()) {
+// startP2PNetwork runs a [p2ptransport.P2PNetwork] on the given host until stop is called.
+func startP2PNetwork(t *testing.T, h p2ptransport.Host) (p *p2ptransport.P2PNetwork, stop func()) {
 	t.Helper()
-	p, err := transport.New(transport.Config{Host: h, Logger: slog.New(slog.DiscardHandler)})
+	p, err := p2ptransport.New(p2ptransport.Config{Host: h, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -99,7 +100,7 @@ func startP2PNetwork(t *testing.T, h transport.Host) (p *transport.P2PNetwork, s
 	}
 }
 
-func startOnMemNetwork(t *testing.T, m *transporttest.MemNetwork, box ident.BoxID) (p *transport.P2PNetwork, stop func()) {
+func startOnMemNetwork(t *testing.T, m *transporttest.MemNetwork, box ident.BoxID) (p *p2ptransport.P2PNetwork, stop func()) {
 	return startP2PNetwork(t, newMemHost(m, box))
 }
 
@@ -108,7 +109,7 @@ func newMemHost(m *transporttest.MemNetwork, box ident.BoxID) *memHost {
 }
 
 func TestNew_RequiresHost(t *testing.T) {
-	if _, err := transport.New(transport.Config{}); err == nil {
+	if _, err := p2ptransport.New(p2ptransport.Config{}); err == nil {
 		t.Error("accepted")
 	}
 }
@@ -149,10 +150,10 @@ func TestP2PNetwork_ReopensFrameStreamAfterCut(t *testing.T) {
 		}
 		send(100, true)
 		m.CutLink(annaBox, bertBox)
-		send(1, false)                               // this frame breaks the stream
-		send(1, false)                               // this frame is queued
-		advanceTime(2 * transport.MaxQueuedFrameAge) // the queued frame expires
-		send(3, true)                                // these frames do not expire
+		send(1, false)                                  // this frame breaks the stream
+		send(1, false)                                  // this frame is queued
+		advanceTime(2 * p2ptransport.MaxQueuedFrameAge) // the queued frame expires
+		send(3, true)                                   // these frames do not expire
 		m.Heal()
 		ha.signalChange()
 		send(10, true)
@@ -193,7 +194,7 @@ func TestP2PNetwork_QueuesFramesBeforeRun(t *testing.T) {
 		m := transporttest.NewMemNetwork(1)
 		b, stopB := startOnMemNetwork(t, m, bertBox)
 		in := transporttest.RecordFrames(b)
-		a, err := transport.New(transport.Config{Host: newMemHost(m, annaBox)})
+		a, err := p2ptransport.New(p2ptransport.Config{Host: newMemHost(m, annaBox)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -222,10 +223,10 @@ func TestP2PNetwork_NewFrameStreamReplacesOld(t *testing.T) {
 		raw := m.Join(annaBox)
 		b, stopB := startOnMemNetwork(t, m, bertBox)
 		in := transporttest.RecordFrames(b)
-		first := transporttest.MustDial(t, raw, bertBox, transport.ProtocolForService(transport.FrameService))
+		first := transporttest.MustDial(t, raw, bertBox, p2ptransport.ProtocolForService(p2ptransport.FrameService))
 		first.Write([]byte("\x00\x00\x00\x01a"))
 		advanceTime(time.Second)
-		second := transporttest.MustDial(t, raw, bertBox, transport.ProtocolForService(transport.FrameService))
+		second := transporttest.MustDial(t, raw, bertBox, p2ptransport.ProtocolForService(p2ptransport.FrameService))
 		second.Write([]byte("\x00\x00\x00\x01b\xff\xff\xff\xff"))
 		advanceTime(time.Second)
 		if got, want := in.Frames(), []string{"box-anna a", "box-anna b"}; !slices.Equal(got, want) {

@@ -1,4 +1,4 @@
-package transport
+package p2ptransport
 
 import (
 	"errors"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redhen/provision/p2p/p2papi"
+	"redhen/raftnode/network/transport"
 )
 
 // These thresholds exempt requests and small responses from pacing (the delays that keep large
@@ -17,7 +18,7 @@ const (
 	bulkWriteThreshold  = 32 << 10 // a write of at least this size is always paced
 )
 
-// pacedStream is a [Stream] that delays its writes to leave room on the uplink for other traffic. A
+// pacedStream is a [transport.Stream] that delays its writes to leave room on the uplink for other traffic. A
 // pacer leaves room for small messages, such as those of Raft, and for the household's own traffic.
 // A rateLimiter enforces the keeper's bandwidth limit. Writes also give way to streams of higher
 // priority.
@@ -28,26 +29,35 @@ type pacedStream struct {
 	isKeeperTraffic bool // the stream carries the keeper's own data
 
 	mu            sync.Mutex // guards the fields below
-	priority      Priority
+	priority      transport.Priority
 	bytesWritten  int64
 	writeDeadline time.Time
 	closedCh      chan struct{} // closed by Close and Reset
 	closed        bool
 }
 
-var _ Stream = (*pacedStream)(nil)
+var _ transport.Stream = (*pacedStream)(nil)
 
 func newPacedStream(s p2papi.Stream, p *pacer, u *sharedUplink, isKeeperTraffic bool) *pacedStream {
-	return &pacedStream{Stream: s, pacer: p, uplink: u, isKeeperTraffic: isKeeperTraffic, priority: PriorityNormal, closedCh: make(chan struct{})}
+	return &pacedStream{Stream: s, pacer: p, uplink: u, isKeeperTraffic: isKeeperTraffic, priority: transport.PriorityNormal, closedCh: make(chan struct{})}
 }
 
-// Read implements [Stream].
+var _ transport.PrioritySetter = (*pacedStream)(nil)
+
+// SetPriority implements [transport.PrioritySetter].
+func (s *pacedStream) SetPriority(p transport.Priority) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.priority = p
+}
+
+// Read implements [transport.Stream].
 func (s *pacedStream) Read(b []byte) (int, error) {
 	n, err := s.Stream.Read(b)
 	return n, normalizeTimeout(err)
 }
 
-// Write implements [Stream]. A deadline that is set while a write is being delayed takes effect
+// Write implements [transport.Stream]. A deadline that is set while a write is being delayed takes effect
 // from the next segment on.
 func (s *pacedStream) Write(b []byte) (written int, err error) {
 	s.mu.Lock()
@@ -74,7 +84,7 @@ func (s *pacedStream) Write(b []byte) (written int, err error) {
 }
 
 // waitToSend waits until n bytes may be sent.
-func (s *pacedStream) waitToSend(n int, priority Priority) error {
+func (s *pacedStream) waitToSend(n int, priority transport.Priority) error {
 	for began := time.Now(); time.Since(began) < s.yieldDuration(priority, began); {
 		if err := s.sleep(priorityHoldTime, nil); err != nil {
 			return err
@@ -100,15 +110,15 @@ func (s *pacedStream) waitToSend(n int, priority Priority) error {
 // Higher-priority data for another box may be held up somewhere other than this box's uplink, in
 // which case waiting for it would waste bandwidth. A segment is therefore sent occasionally to test
 // whether the uplink has room, less and less often while it stays saturated.
-func (s *pacedStream) yieldDuration(priority Priority, began time.Time) time.Duration {
+func (s *pacedStream) yieldDuration(priority transport.Priority, began time.Time) time.Duration {
 	switch limited := s.uplink.limiter.isLimited(); {
 	case !s.uplink.writerPriorities.isHigherPriorityActive(priority), limited && s.isKeeperTraffic:
 		return 0
 	case limited, s.pacer.writerPriorities.isHigherPriorityActive(priority):
-		return priority.maxYieldTime()
+		return maxYieldTime(priority)
 	}
 	_, saturatedFor := s.pacer.queueDelay()
-	return min(saturatedFor-time.Since(began), priority.maxYieldTime())
+	return min(saturatedFor-time.Since(began), maxYieldTime(priority))
 }
 
 // sleep waits for d or until wake is closed. It returns an error if the write deadline passes or
@@ -131,16 +141,16 @@ func (s *pacedStream) sleep(d time.Duration, wake <-chan struct{}) (err error) {
 	case <-wake:
 		return nil
 	case <-s.closedCh:
-		return ErrStreamReset
+		return transport.ErrStreamReset
 	}
 }
 
-// SetDeadline implements [Stream].
+// SetDeadline implements [transport.Stream].
 func (s *pacedStream) SetDeadline(t time.Time) error {
 	return errors.Join(s.SetReadDeadline(t), s.SetWriteDeadline(t))
 }
 
-// SetWriteDeadline implements [Stream].
+// SetWriteDeadline implements [transport.Stream].
 func (s *pacedStream) SetWriteDeadline(t time.Time) error {
 	s.mu.Lock()
 	s.writeDeadline = t
@@ -148,13 +158,13 @@ func (s *pacedStream) SetWriteDeadline(t time.Time) error {
 	return s.Stream.SetWriteDeadline(t)
 }
 
-// Close implements [Stream].
+// Close implements [transport.Stream].
 func (s *pacedStream) Close() error {
 	s.markClosed()
 	return s.Stream.Close()
 }
 
-// Reset implements [Stream].
+// Reset implements [transport.Stream].
 func (s *pacedStream) Reset() error {
 	s.markClosed()
 	return s.Stream.Reset()

@@ -1,4 +1,4 @@
-package transport
+package p2ptransport
 
 import (
 	"cmp"

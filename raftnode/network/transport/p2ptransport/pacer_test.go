@@ -1,4 +1,4 @@
-package transport_test
+package p2ptransport_test
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2papi"
 	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/p2ptransport"
 	"redhen/raftnode/network/transport/transporttest"
 )
 
@@ -28,7 +29,7 @@ const (
 type pacingTestEnv struct {
 	*transporttest.MemNetwork
 	t        *testing.T
-	networks map[ident.BoxID]*transport.P2PNetwork
+	networks map[ident.BoxID]*p2ptransport.P2PNetwork
 	echoes   chan struct{} // signals each echo of a frame that Anna sent
 	streams  []transport.Stream
 	writers  sync.WaitGroup
@@ -38,8 +39,8 @@ type pacingTestEnv struct {
 type hostWithoutProbes struct{ *memHost }
 
 func (h hostWithoutProbes) Handle(protocol string, who p2papi.ProtocolAccess, fn func(context.Context, ident.BoxID, p2papi.Stream)) {
-	if protocol == transport.ProtocolForService(transport.ProbeService) {
-		protocol, fn = transport.PingProtocol, func(_ context.Context, _ ident.BoxID, s p2papi.Stream) {
+	if protocol == p2ptransport.ProtocolForService(p2ptransport.ProbeService) {
+		protocol, fn = p2ptransport.PingProtocol, func(_ context.Context, _ ident.BoxID, s p2papi.Stream) {
 			s.SetDeadline(time.Now().Add(30 * time.Second))
 			io.Copy(s, s)
 		}
@@ -49,11 +50,11 @@ func (h hostWithoutProbes) Handle(protocol string, who p2papi.ProtocolAccess, fn
 
 func withPacingTestEnv(t *testing.T, old bool, fn func(v *pacingTestEnv)) {
 	synctest.Test(t, func(t *testing.T) {
-		v := &pacingTestEnv{MemNetwork: transporttest.NewMemNetwork(1), t: t, networks: map[ident.BoxID]*transport.P2PNetwork{}, echoes: make(chan struct{}, 1)}
+		v := &pacingTestEnv{MemNetwork: transporttest.NewMemNetwork(1), t: t, networks: map[ident.BoxID]*p2ptransport.P2PNetwork{}, echoes: make(chan struct{}, 1)}
 		v.SetDefaultLink(transporttest.LinkConfig{Latency: testRTT / 2})
 		for _, box := range []ident.BoxID{annaBox, bertBox, carlBox} {
 			h := newMemHost(v.MemNetwork, box)
-			p, stop := startP2PNetwork(t, map[bool]transport.Host{false: h, true: hostWithoutProbes{h}}[old])
+			p, stop := startP2PNetwork(t, map[bool]p2ptransport.Host{false: h, true: hostWithoutProbes{h}}[old])
 			defer stop()
 			v.SetUploadRate(box, testUplinkRate)
 			v.networks[box] = p
@@ -82,7 +83,7 @@ func (e *pacingTestEnv) startBulkSender(from, to ident.BoxID, r transport.Priori
 	transport.SetPriority(f.Stream, r)
 	e.streams = append(e.streams, f)
 	e.writers.Go(func() {
-		for b := make([]byte, transport.BulkWriteThreshold); ; f.bytesSent.Add(transport.BulkWriteThreshold) {
+		for b := make([]byte, p2ptransport.BulkWriteThreshold); ; f.bytesSent.Add(p2ptransport.BulkWriteThreshold) {
 			if _, err := f.Write(b); err != nil {
 				return
 			}
@@ -124,7 +125,7 @@ func TestPacer_FillsUplinkWithoutDelayingFrames(t *testing.T) {
 		withPacingTestEnv(t, old, func(v *pacingTestEnv) {
 			f := v.startBulkSender(annaBox, bertBox, transport.PriorityNormal)
 			for _, seconds := range map[bool][]int{false: {15, 120, 40}, true: {40}}[old] {
-				if shares, rtt := v.measure(seconds, f); shares[0] < 0.95 || rtt > testRTT+3*transport.TargetQueueDelay {
+				if shares, rtt := v.measure(seconds, f); shares[0] < 0.95 || rtt > testRTT+3*p2ptransport.TargetQueueDelay {
 					t.Errorf("old: %v; in %d s", old, seconds)
 				}
 			}
@@ -150,7 +151,7 @@ func TestPacer_YieldsToHouseholdTraffic(t *testing.T) {
 	withPacingTestEnv(t, false, func(v *pacingTestEnv) {
 		f := v.startBulkSender(annaBox, bertBox, transport.PriorityNormal)
 		v.measure(3)
-		call := transporttest.MustDial(t, v.networks[annaBox].Host().(*memHost).net, carlBox, transport.ProtocolForService("drop"))
+		call := transporttest.MustDial(t, v.networks[annaBox].Host().(*memHost).net, carlBox, p2ptransport.ProtocolForService("drop"))
 		v.streams = append(v.streams, call)
 		v.writers.Go(func() { // a video call that always takes half of the uplink
 			for b := make([]byte, testUplinkRate/2/50); ; time.Sleep(time.Second / 50) {
@@ -160,7 +161,7 @@ func TestPacer_YieldsToHouseholdTraffic(t *testing.T) {
 			}
 		})
 		v.measure(2)
-		if shares, rtt := v.measure(10, f); shares[0] < 0.45 || rtt > testRTT+4*transport.TargetQueueDelay {
+		if shares, rtt := v.measure(10, f); shares[0] < 0.45 || rtt > testRTT+4*p2ptransport.TargetQueueDelay {
 			t.Error("beside a video call")
 		}
 		call.Reset()
@@ -177,7 +178,7 @@ func TestPacer_SharesUplinkBetweenPeers(t *testing.T) {
 		v.measure(3)
 		second := v.startBulkSender(annaBox, carlBox, transport.PriorityNormal)
 		v.measure(5)
-		if shares, rtt := v.measure(30, first, second); min(shares[0], shares[1]) < 0.3 || shares[0]+shares[1] < 0.95 || rtt > testRTT+4*transport.TargetQueueDelay {
+		if shares, rtt := v.measure(30, first, second); min(shares[0], shares[1]) < 0.3 || shares[0]+shares[1] < 0.95 || rtt > testRTT+4*p2ptransport.TargetQueueDelay {
 			t.Error("not evenly, or with a long queue")
 		}
 	})
@@ -231,10 +232,10 @@ func TestPacedStream_DoesNotPaceInitialBytes(t *testing.T) {
 		defer m.Close()
 		a, b := m.Join(annaBox), m.Join(bertBox)
 		b.Handle("drop", func(_ context.Context, _ ident.BoxID, s transport.Stream) { io.Copy(io.Discard, s) })
-		s := transport.PaceWithFullWindow(transporttest.MustDial(t, a, bertBox, "drop"))
+		s := p2ptransport.PaceWithFullWindow(transporttest.MustDial(t, a, bertBox, "drop"))
 		begin := time.Now()
 		for range 4 {
-			if _, err := s.Write(make([]byte, transport.UnpacedInitialBytes/4)); err != nil || time.Since(begin) != 0 {
+			if _, err := s.Write(make([]byte, p2ptransport.UnpacedInitialBytes/4)); err != nil || time.Since(begin) != 0 {
 				t.Errorf("the first 64 KiB took %v, %v", time.Since(begin), err)
 			}
 		}

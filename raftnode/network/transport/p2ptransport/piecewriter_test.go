@@ -1,4 +1,4 @@
-package transport
+package p2ptransport
 
 import (
 	"errors"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redhen/provision/p2p/p2papi"
+	"redhen/raftnode/network/transport"
 )
 
 // slowStream takes bytes at a fixed rate, and fails a write that would end after its deadline.
@@ -30,7 +31,7 @@ func (s *slowStream) Write(b []byte) (int, error) {
 }
 
 func TestPieceWriter_FailsOnlyIfTheLineStalls(t *testing.T) {
-	frame := make([]byte, MaxFrameSize)
+	frame := make([]byte, transport.MaxFrameSize)
 	for bytesPerSecond, want := range map[int]error{16_000: nil, 100: os.ErrDeadlineExceeded} {
 		n, err := pieceWriter{&slowStream{bytesPerSecond: bytesPerSecond}}.Write(frame)
 		if !errors.Is(err, want) || (n == len(frame)) != (want == nil) {

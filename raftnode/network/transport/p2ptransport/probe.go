@@ -1,4 +1,4 @@
-package transport
+package p2ptransport
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"redhen/provision/ident"
+	"redhen/provision/p2p"
 	"redhen/provision/p2p/p2papi"
 	"redhen/provision/sleep"
 )
@@ -109,7 +110,7 @@ func (p *P2PNetwork) sendProbes(ctx context.Context, s p2papi.Stream, c *pacer) 
 	defer wg.Wait()
 	stripeCtx, stopStriping := context.WithCancel(ctx)
 	defer stopStriping()
-	if p2papi.QUICConn(s) != nil && p.stripingHost != nil {
+	if p2p.QUICConn(s) != nil && p.stripingHost != nil {
 		wg.Go(func() { c.stripeSender.Run(stripeCtx) })
 	}
 	ended := make(chan struct{})

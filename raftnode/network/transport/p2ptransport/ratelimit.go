@@ -1,7 +1,6 @@
-package transport
+package p2ptransport
 
 import (
-	"context"
 	"sync"
 	"time"
 )
@@ -88,20 +87,6 @@ func (l *rateLimiter) capBurst(n int) int {
 		return n
 	}
 	return min(n, max(int(float64(l.bytesPerSecond)*burstDuration.Seconds()), minBurstBytes))
-}
-
-type keeperTrafficContextKey struct{}
-
-// WithKeeperTraffic returns a context that marks the data sent with it as the keeper's own. Such
-// data is sent first.
-func WithKeeperTraffic(ctx context.Context) context.Context {
-	return context.WithValue(ctx, keeperTrafficContextKey{}, true)
-}
-
-// IsKeeperTraffic reports whether ctx was marked by [WithKeeperTraffic].
-func IsKeeperTraffic(ctx context.Context) bool {
-	own, _ := ctx.Value(keeperTrafficContextKey{}).(bool)
-	return own
 }
 
 // SetUploadLimit limits the bulk data that leaves this box. The limit function returns the rate in

@@ -1,4 +1,4 @@
-package transport_test
+package p2ptransport_test
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/p2ptransport"
 	"redhen/raftnode/network/transport/transporttest"
 )
 
@@ -55,7 +56,7 @@ func TestUploadLimit_AppliesToAllStreams(t *testing.T) {
 	const seconds, limit = 60, 100_000
 	all := measureBytesSent(t, limit, seconds*time.Second, false, false, false)
 	total := all[0] + all[1] + all[2]
-	if total > limit*seconds+3*transport.UnpacedInitialBytes || total < limit*seconds*8/10 {
+	if total > limit*seconds+3*p2ptransport.UnpacedInitialBytes || total < limit*seconds*8/10 {
 		t.Errorf("%d bytes in %d s at %d a second", total, seconds, limit)
 	}
 }

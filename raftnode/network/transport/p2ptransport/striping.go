@@ -1,4 +1,4 @@
-package transport
+package p2ptransport
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2papi"
+	"redhen/raftnode/network/transport"
 	"redhen/raftnode/network/transport/stripe"
 )
 
@@ -22,20 +23,11 @@ type stripingHost interface {
 	HandleExtraConns(fn func(from ident.BoxID, conn *quic.Conn))
 }
 
-type stripingKey struct{}
-
-// WithStriping returns a context for [Network.Dial] that allows both boxes to spread the stream's
-// data over several connections if the path loses packets. It is meant for large transfers. A write
-// that exceeds its deadline may reset such a stream.
-func WithStriping(ctx context.Context) context.Context {
-	return context.WithValue(ctx, stripingKey{}, true)
-}
-
 // openStream opens a striped stream if ctx allows that and the other box supports it. Otherwise it
 // opens a plain stream.
 func (p *P2PNetwork) openStream(ctx context.Context, to ident.BoxID, service string) (p2papi.Stream, error) {
 	h, plain := p.stripingHost, protocolForService(service)
-	if h == nil || ctx.Value(stripingKey{}) == nil || !h.Supports(to, stripedProtocol) || !h.Supports(to, plain) {
+	if h == nil || !transport.IsStripingAllowed(ctx) || !h.Supports(to, stripedProtocol) || !h.Supports(to, plain) {
 		return p.cfg.Host.Open(ctx, to, plain)
 	}
 	main, err := p.cfg.Host.Open(ctx, to, stripedProtocol)

@@ -1,6 +1,6 @@
 //go:build !race || long
 
-package transport_test
+package p2ptransport_test
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"redhen/provision/p2p/p2papi"
 	"redhen/provision/testtier"
 	"redhen/raftnode/network/transport"
+	"redhen/raftnode/network/transport/p2ptransport"
 )
 
 // lossyTestLine is a line of which one QUIC connection uses about a third.
@@ -46,7 +47,7 @@ func TestStriping_FillsLossyLineBetweenTwoNATs(t *testing.T) {
 		e := newNATEnv(t, lossyTestLine(), false)
 		upload := e.startUpload()
 		e.waitForUsage(func(u lineUsage) bool {
-			return u.share > 0.85 && u.frameRTT < e.line.rtt+2*transport.TargetQueueDelay
+			return u.share > 0.85 && u.frameRTT < e.line.rtt+2*p2ptransport.TargetQueueDelay
 		})
 		upload.Reset()
 		// The sender closes after 17 seconds. If that packet is lost, the receiver sends a keep-alive

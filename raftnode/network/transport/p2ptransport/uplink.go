@@ -1,35 +1,16 @@
-package transport
+package p2ptransport
 
 import (
 	"sync"
 	"time"
+
+	"redhen/raftnode/network/transport"
 )
 
-// Priority determines which bulk data is sent first when the uplink is saturated. Data of lower
-// priority does not stop, but continues at a low rate.
-type Priority uint8
-
-const (
-	PriorityBackground  Priority = iota // replication of an additional copy of data, for which nobody is waiting
-	PriorityBacklog                     // a write that is already acknowledged being replicated to a second house
-	PriorityNormal                      // a write being replicated to a second house; also the default
-	PriorityInteractive                 // a user is waiting to read the data
-)
-
-// SetPriority sets the priority of the data that is written to s from now on. It has no effect on
-// the in-memory streams of package transporttest.
-func SetPriority(s Stream, r Priority) {
-	if s, ok := s.(*pacedStream); ok {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.priority = r
-	}
-}
-
-// maxYieldTime returns the longest time for which one piece of a write with this priority waits for
+// maxYieldTime returns the longest time for which one piece of a write with priority p waits for
 // streams of higher priority.
-func (p Priority) maxYieldTime() time.Duration {
-	if p < PriorityNormal {
+func maxYieldTime(p transport.Priority) time.Duration {
+	if p < transport.PriorityNormal {
 		return time.Second
 	}
 	return 100 * time.Millisecond
@@ -42,12 +23,12 @@ const priorityHoldTime = 20 * time.Millisecond
 // priorityTracker tracks the priorities of the streams that are currently writing.
 type priorityTracker struct {
 	mu                         sync.Mutex // guards the fields below
-	activeWriteCountByPriority [PriorityInteractive + 1]int
-	lastWriteAt                [PriorityInteractive + 1]time.Time
+	activeWriteCountByPriority [transport.PriorityInteractive + 1]int
+	lastWriteAt                [transport.PriorityInteractive + 1]time.Time
 }
 
 // beginWrite records that a write of priority r is in progress until done is called.
-func (t *priorityTracker) beginWrite(r Priority) (done func()) {
+func (t *priorityTracker) beginWrite(r transport.Priority) (done func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.activeWriteCountByPriority[r]++
@@ -61,10 +42,10 @@ func (t *priorityTracker) beginWrite(r Priority) (done func()) {
 
 // isHigherPriorityActive reports whether a stream with a priority above r is writing or has just
 // written.
-func (t *priorityTracker) isHigherPriorityActive(r Priority) bool {
+func (t *priorityTracker) isHigherPriorityActive(r transport.Priority) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for r++; r <= PriorityInteractive; r++ {
+	for r++; r <= transport.PriorityInteractive; r++ {
 		if t.activeWriteCountByPriority[r] > 0 || time.Since(t.lastWriteAt[r]) < priorityHoldTime {
 			return true
 		}

@@ -25,6 +25,7 @@ import (
 
 	"github.com/quic-go/quic-go"
 
+	"redhen/provision/p2p"
 	"redhen/provision/p2p/p2papi"
 	"redhen/provision/sleep"
 )
@@ -70,7 +71,7 @@ type substream struct {
 
 func newStream(main p2papi.Stream, id [streamIDSize]byte, sender *Sender) *Stream {
 	s := &Stream{
-		Stream: main, id: id, link: p2papi.QUICConn(main), sender: sender, attached: make(chan struct{}, 1),
+		Stream: main, id: id, link: p2p.QUICConn(main), sender: sender, attached: make(chan struct{}, 1),
 		incoming: map[byte]*quic.Stream{}, outgoing: map[*dataConn]substream{},
 	}
 	parent := context.Background()
