@@ -2,7 +2,6 @@ package raftnode
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -30,7 +29,7 @@ type circleReader struct {
 }
 
 // ErrNoCircle is returned if this box does not belong to a circle yet.
-var ErrNoCircle = errors.New("this box is in no circle yet")
+var ErrNoCircle = circlestate.ErrNoCircle
 
 // ViewCircleState implements [Node.ViewCircleState].
 func (c *circleReader) ViewCircleState(fn func(circlestate.View) error) error {

@@ -19,9 +19,9 @@ import (
 // to be lost. Nothing was changed.
 var (
 	// ErrBoxStillOnline means that a box that should be declared lost is still online.
-	ErrBoxStillOnline = errors.New("that box is still online")
+	ErrBoxStillOnline = circlestate.ErrBoxStillOnline
 	// ErrQuorumRemains means that the remaining boxes still form a majority.
-	ErrQuorumRemains = errors.New("a quorum of boxes remains")
+	ErrQuorumRemains = circlestate.ErrQuorumRemains
 )
 
 // TakeoverBlockedError means that another surviving box prevents [Node.TakeOver] from continuing the

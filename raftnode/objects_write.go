@@ -22,7 +22,7 @@ import (
 const objectRetryTimeout = 10 * time.Second
 
 // ErrNoHistory means that the history of a bucket does not reach back to the requested time.
-var ErrNoHistory = errors.New("the history does not reach back to that time")
+var ErrNoHistory = catalog.ErrNoHistory
 
 // ObjectWrite is an atomic change to the objects of a space.
 type ObjectWrite struct {

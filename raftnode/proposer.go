@@ -45,11 +45,11 @@ const servicePropose = "redhen/settle/1"
 
 // ErrPartitioned means that no majority of a shard's houses was reachable in time. If the request
 // was sent, it may still take effect.
-var ErrPartitioned = errors.New("not enough houses are reachable")
+var ErrPartitioned = entry.ErrPartitioned
 
 // ErrCommitTimeout means that a commit timed out although this box needs no other house to commit,
 // so the cause is not an unreachable house. The request may still take effect.
-var ErrCommitTimeout = errors.New("commit timed out on this box")
+var ErrCommitTimeout = entry.ErrCommitTimeout
 
 // waiterKey identifies an entry that a caller is waiting for. A box numbers the writes of each
 // space separately, so the key of a write is unique only within its shard.

@@ -24,7 +24,7 @@ var (
 	// ErrSpaceNotLost means that a space cannot be reset, because some box may have a copy.
 	ErrSpaceNotLost = errors.New("the space is not lost")
 	// ErrNoEligibleBox means that no reachable box may hold a space.
-	ErrNoEligibleBox = errors.New("no box may hold the space")
+	ErrNoEligibleBox = placement.ErrNoEligibleBox
 )
 
 // isSpaceLost reports whether the circle has recorded a space as lost, which means that no box is

@@ -12,6 +12,7 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/frontend/page/pagetest"
+	"redhen/appliance/health/rules"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
@@ -65,7 +66,7 @@ func TestJournal_AcknowledgedWriteIsKeptOrReported(t *testing.T) {
 			}
 		}
 		for _, isOwner := range []bool{true, false} {
-			message := status.DescribeQuarantined(i18n.English(), oak.RaftNode().QuarantinedJournals(), func(ident.ShardID) bool { return isOwner })
+			message := rules.DescribeQuarantined(i18n.English(), oak.RaftNode().QuarantinedJournals(), func(ident.ShardID) bool { return isOwner })
 			if !strings.Contains(message, "At least one change") || strings.Contains(message, "last.txt") != isOwner {
 				t.Errorf("to the owner (%v): %s", isOwner, message)
 			}

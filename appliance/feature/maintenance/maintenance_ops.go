@@ -8,6 +8,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/api/ops"
+	"redhen/appliance/health/rules"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
@@ -59,7 +60,7 @@ func (s Maintenance) describeCorruptJournals(_ context.Context, by api.Caller, _
 	}
 	keeper, _ := ops.AccountByID(s.Circle, by.Account) // without an account, no space is the caller's own
 	mayName := func(id ident.ShardID) bool { return by.IsAtMachine() || keeper.ID != "" && id == keeper.PersonalSpace }
-	return CorruptJournalsInfo{Count: len(quarantined), Message: status.DescribeQuarantined(by.Translator, quarantined, mayName)}, nil
+	return CorruptJournalsInfo{Count: len(quarantined), Message: rules.DescribeQuarantined(by.Translator, quarantined, mayName)}, nil
 }
 
 func (s Maintenance) discardCorruptJournals(context.Context, api.Caller, api.None) error {

@@ -10,7 +10,6 @@ import (
 
 	"redhen/appliance/health/healthtest"
 	"redhen/appliance/health/rules"
-	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/raftnode"
@@ -157,7 +156,7 @@ func TestCatalogLoss_NamesFilesOnlyToOwner(t *testing.T) {
 			}
 		}
 		records := []raftnode.QuarantinedJournal{{Space: 7, FileName: "7.loss", LostFileNames: []string{"mine.txt"}}, {Space: 8, FileName: "8.loss", LostFileNames: []string{"hers.txt"}}}
-		got := status.DescribeQuarantined(tr, records, func(id ident.ShardID) bool { return id == 7 })
+		got := rules.DescribeQuarantined(tr, records, func(id ident.ShardID) bool { return id == 7 })
 		if !strings.HasPrefix(got, tr.Translate("loss.text")) || !strings.Contains(got, "mine.txt") || strings.Contains(got, "hers.txt") {
 			t.Error(got)
 		}

@@ -48,7 +48,7 @@ func findSalvagedRaftLogs(s *ruleContext) []finding {
 // fault lasts until a user discards the journal.
 func findDamagedJournals(s *ruleContext) []finding {
 	return s.findingsPerBox(func(sh raftnode.ShardStatus) (string, bool) {
-		return "kept as " + sh.QuarantinedJournalName, sh.QuarantinedJournalName != "" && !status.IsCatalogLossRecord(sh.QuarantinedJournalName)
+		return "kept as " + sh.QuarantinedJournalName, sh.QuarantinedJournalName != "" && !IsCatalogLossRecord(sh.QuarantinedJournalName)
 	})
 }
 
@@ -91,7 +91,7 @@ func findRepairedRaftLogs(s *ruleContext) []finding {
 // restored only in part. The fault lasts until a user discards the file that records the loss.
 func findCatalogLoss(s *ruleContext) []finding {
 	return s.findingsPerBox(func(sh raftnode.ShardStatus) (string, bool) {
-		return "noted in " + sh.QuarantinedJournalName, status.IsCatalogLossRecord(sh.QuarantinedJournalName)
+		return "noted in " + sh.QuarantinedJournalName, IsCatalogLossRecord(sh.QuarantinedJournalName)
 	})
 }
 

@@ -51,7 +51,7 @@ func (fi *factIndex) buildReplication(sp status.Space, houses []status.House, hi
 	here := fi.shardStatus(f.LocalBoxID, sp.ID)
 	k.LocalCopyIncomplete = here.HasMissingChunks
 	k.LocalCopyDamaged = here.FailureReason != "" || here.DiskRollback.StillBehind
-	k.CatalogDamaged = status.IsCatalogLossRecord(here.QuarantinedJournalName) || len(f.Circle.Boxes) == 1 && here.Failure() == raftnode.FailureStateCorrupt
+	k.CatalogDamaged = IsCatalogLossRecord(here.QuarantinedJournalName) || len(f.Circle.Boxes) == 1 && here.Failure() == raftnode.FailureStateCorrupt
 	return k
 }
 

@@ -16,8 +16,10 @@ import (
 	"redhen/provision/pair/qr"
 	"redhen/provision/pair/ticket"
 	"redhen/provision/roster"
-	"redhen/raftnode"
+	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/entry"
+	"redhen/raftnode/fsm/placement"
 )
 
 // From returns the user-facing form of err, which callers must not modify. It returns nil if err is
@@ -48,14 +50,14 @@ var table = []struct {
 	status           int
 	code, key, field string
 }{
-	{raftnode.ErrNoCircle, 409, "no-circle", "error.no-circle", ""},
+	{circlestate.ErrNoCircle, 409, "no-circle", "error.no-circle", ""},
 	{pair.ErrNoCircle, 409, "no-circle", "error.no-circle", ""},
 	{netaddr.ErrBadHost, 409, "bad-host", "said.bad-host", ""},
 	{netaddr.ErrBadPort, 409, "bad-port", "said.bad-port", ""},
 	{netaddr.ErrUnusableAddr, 409, "unusable-address", "said.unusable-address", ""},
-	{raftnode.ErrBoxStillOnline, 409, "not-lost", "said.not-lost", ""},
-	{raftnode.ErrQuorumRemains, 409, "enough-left", "said.enough-left", ""},
-	{raftnode.ErrNoHistory, 400, "no-history", "bucket.error.no-history", ""},
+	{circlestate.ErrBoxStillOnline, 409, "not-lost", "said.not-lost", ""},
+	{circlestate.ErrQuorumRemains, 409, "enough-left", "said.enough-left", ""},
+	{catalog.ErrNoHistory, 400, "no-history", "bucket.error.no-history", ""},
 	{ticket.ErrNotTicket, 409, "no-ticket", "error.no-ticket", "ticket"},
 	{ticket.ErrIncomplete, 409, "incomplete-ticket", "error.incomplete", "ticket"},
 	{ticket.ErrUnsupportedVersion, 409, "newer-ticket", "error.newer", "ticket"},
@@ -72,9 +74,9 @@ var table = []struct {
 	{roster.ErrInvalidReplacement, 409, "bad-replacement", "said.bad-replacement", ""},
 	{roster.ErrLastBox, 409, "last-box", "said.last-box", ""},
 	{circlestate.ErrMalformedCommand, 409, "malformed", "said.malformed", ""},
-	{raftnode.ErrPartitioned, 409, "apart", "error.apart", ""},
-	{raftnode.ErrNoEligibleBox, 500, "inside", "error.nobody-willing", ""},
-	{raftnode.ErrCommitTimeout, 409, "late", "error.late", ""},
+	{entry.ErrPartitioned, 409, "apart", "error.apart", ""},
+	{placement.ErrNoEligibleBox, 500, "inside", "error.nobody-willing", ""},
+	{entry.ErrCommitTimeout, 409, "late", "error.late", ""},
 	{context.DeadlineExceeded, 409, "late", "error.late", ""},
 }
 
