@@ -61,9 +61,10 @@ func (n *Node) Join(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID
 }
 
 // ViewCircleState calls fn with this box's view of the circle state. It returns [ErrNoCircle] if
-// the box has not joined a circle.
+// the box has not joined a circle. While the state is being reopened after a repair, it waits for up
+// to five seconds and then returns [kv.ErrClosed]. See [circlestate.Viewer] for accessors.
 func (n *Node) ViewCircleState(fn func(circlestate.View) error) error {
-	return n.core.circleReader.ViewCircleState(fn)
+	return n.core.circleReader.viewWhenOpen(fn)
 }
 
 // WaitCircleStateApplied waits until the local circle state has applied every entry that is in its Raft log at

@@ -181,9 +181,8 @@ func (s *Space) backlogEntry() (e backlog.Entry, sentBytes int64) {
 // backlogAuthors returns the value for [backlog.Entry.Authors].
 func (s *Space) backlogAuthors() (list []backlog.Author) {
 	var space circlestate.Space
-	_ = s.core.circleReader.ViewCircleState(func(v circlestate.View) error { // on error, the owner is listed too
+	circlestate.Inspect(s.core.circleReader, func(v circlestate.View) { // on error, the owner is listed too
 		space, _ = v.Space(s.id)
-		return nil
 	})
 	byAuthor := s.outbox.BacklogByAuthor()
 	for _, account := range slices.Sorted(maps.Keys(byAuthor)) {

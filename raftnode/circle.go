@@ -11,7 +11,6 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/fsm/confstate"
 	"redhen/raftnode/network/peer"
-	"redhen/raftnode/storage/kv"
 )
 
 // circleReader answers queries about the circle from the local circle state. It never modifies that
@@ -23,28 +22,15 @@ type circleReader struct {
 	rpc            peer.RPC
 	replicas       *replicaSet
 	activitySignal *activitySignal
+	lifetimeCtx    context.Context
 
-	mu       sync.Mutex
-	changeCh chan struct{} // closed and replaced when the circle state changes
+	mu                sync.Mutex
+	changeCh          chan struct{} // closed and replaced when the circle state changes
+	viewErrorLoggedAt time.Time
 }
 
 // ErrNoCircle is returned if this box does not belong to a circle yet.
 var ErrNoCircle = circlestate.ErrNoCircle
-
-// ViewCircleState implements [Node.ViewCircleState].
-func (c *circleReader) ViewCircleState(fn func(circlestate.View) error) error {
-	rep := c.replicas.get(ident.CircleShard)
-	if rep == nil {
-		return ErrNoCircle
-	}
-	return rep.readableState().View(func(r kv.Reader) error {
-		v := c.circleFSM.View(r)
-		if err := fn(v); err != nil {
-			return err
-		}
-		return v.Err()
-	})
-}
 
 // waitAppliedPollInterval is how often WaitCircleStateApplied checks the applied index.
 const waitAppliedPollInterval = 50 * time.Millisecond
@@ -92,9 +78,8 @@ func (c *circleReader) notifyChanged() {
 // placement returns where the replicas of a shard should be. It returns false if there is no
 // placement or no circle.
 func (c *circleReader) placement(shard ident.ShardID) (p circlestate.Placement, ok bool) {
-	_ = c.ViewCircleState(func(v circlestate.View) error {
+	circlestate.Inspect(c, func(v circlestate.View) {
 		p, ok = v.Placement(shard)
-		return nil
 	})
 	return p, ok
 }
@@ -142,10 +127,9 @@ func (c *circleReader) hasDeparted(box ident.BoxID) (out bool) {
 	if rep := c.replicas.get(ident.CircleShard); rep == nil || rep.salvagedState != nil {
 		return false
 	}
-	_ = c.ViewCircleState(func(v circlestate.View) error { // without a circle state, no box counts as departed
+	circlestate.Inspect(c, func(v circlestate.View) {
 		_, known := v.Roster().Box(box)
 		out = known && !v.Roster().IsActive(box)
-		return nil
 	})
 	return out
 }
@@ -189,24 +173,21 @@ func (c *circleReader) mayBoxFetchState(rep *replica, box ident.BoxID) bool {
 // allOtherBoxes returns the other boxes of the circle, from both the peer list and the roster.
 func (c *circleReader) allOtherBoxes() []ident.BoxID {
 	boxes := c.peerTracker.OtherMembers()
-	_ = c.ViewCircleState(func(v circlestate.View) error { // without a circle, the roster adds nothing
+	circlestate.Inspect(c, func(v circlestate.View) {
 		for _, b := range v.Roster().ActiveBoxes() {
 			if b.ID != c.cfg.Box && !slices.Contains(boxes, b.ID) {
 				boxes = append(boxes, b.ID)
 			}
 		}
-		return nil
 	})
 	return boxes
 }
 
 // isSpacePurged reports whether the circle has deleted a space permanently.
-func (c *circleReader) isSpacePurged(shard ident.ShardID) (removed bool) {
-	_ = c.ViewCircleState(func(v circlestate.View) error { // without a circle, no space was deleted
-		removed = v.IsSpacePurged(shard)
-		return nil
+func (c *circleReader) isSpacePurged(shard ident.ShardID) bool {
+	return circlestate.Read(c, func(v circlestate.View) bool {
+		return v.IsSpacePurged(shard)
 	})
-	return removed
 }
 
 // ownerOf returns the owner of a space. For the circle shard it returns the keeper of this box. The
@@ -230,22 +211,20 @@ func (c *circleReader) ownerOf(ctx context.Context, shard ident.ShardID) (owner 
 
 // isLocalKeepersSpace reports whether a space belongs to the keeper of this box. Transfers of such a
 // space's chunks get priority.
-func (c *circleReader) isLocalKeepersSpace(id ident.ShardID) (own bool) {
-	_ = c.ViewCircleState(func(v circlestate.View) error { // without a circle state, the owner is unknown
+func (c *circleReader) isLocalKeepersSpace(id ident.ShardID) bool {
+	return circlestate.Read(c, func(v circlestate.View) bool {
 		box, _ := v.Roster().Box(c.cfg.Box)
 		space, ok := v.Space(id)
-		own = ok && box.KeeperID != "" && space.OwnerID == box.KeeperID
-		return nil
+		return ok && box.KeeperID != "" && space.OwnerID == box.KeeperID
 	})
-	return own
 }
 
 // ownHouseName returns the name of this box's house, which is used in the names of conflict copies.
 func (c *circleReader) ownHouseName() (name string) {
-	_ = c.ViewCircleState(func(v circlestate.View) error { // without a circle, there is no house name
+	circlestate.Inspect(c, func(v circlestate.View) {
 		r := v.Roster()
 		if r == nil {
-			return nil
+			return
 		}
 		b, _ := r.Box(c.cfg.Box)
 		for _, h := range r.ActiveHouses() {
@@ -253,7 +232,6 @@ func (c *circleReader) ownHouseName() (name string) {
 				name = h.Name
 			}
 		}
-		return nil
 	})
 	return name
 }

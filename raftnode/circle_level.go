@@ -30,9 +30,8 @@ func (c *circleReader) boxFormatLevel(box ident.BoxID) uint64 {
 }
 
 func (c *circleReader) readFormatLevel(read func(circlestate.View) uint64) (level uint64) {
-	_ = c.ViewCircleState(func(v circlestate.View) error { // on error, the result is format level 1, which every box can read
+	circlestate.Inspect(c, func(v circlestate.View) { // on error, the result is format level 1, which every box can read
 		level = read(v)
-		return nil
 	})
 	return max(level, 1)
 }

@@ -7,13 +7,11 @@ import (
 
 // isTransferHeldBack reports whether a traffic cap holds back content between two boxes. The
 // argument isSecondCopy means that the content may need the transfer to be in two houses.
-func (c *circleReader) isTransferHeldBack(a, b ident.BoxID, isSecondCopy bool) (held bool) {
-	_ = c.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no cap
+func (c *circleReader) isTransferHeldBack(a, b ident.BoxID, isSecondCopy bool) bool {
+	return circlestate.Read(c, func(v circlestate.View) bool {
 		hold := v.TrafficHoldBetween(a, b)
-		held = hold == circlestate.HoldNewContent || hold == circlestate.HoldExtraCopies && !isSecondCopy
-		return nil
+		return hold == circlestate.HoldNewContent || hold == circlestate.HoldExtraCopies && !isSecondCopy
 	})
-	return held
 }
 
 // hasTwoOtherVoters reports whether two other houses vote in a space and are online, so that the

@@ -104,7 +104,7 @@ func newNodeCore(cfg Config) (b *nodeCore, err error) {
 	b.replicas.byShard = map[ident.ShardID]*replica{}
 	b.circleReader = &circleReader{
 		cfg: &b.cfg, circleFSM: &b.circleFSM, peerTracker: b.peerTracker, rpc: b.rpc, replicas: &b.replicas, activitySignal: &b.activitySignal,
-		changeCh: make(chan struct{}),
+		lifetimeCtx: b.lifetimeCtx, changeCh: make(chan struct{}),
 	}
 	b.quotaEnforcer = &quotaEnforcer{
 		cfg: &b.cfg, peerTracker: b.peerTracker, watermarkTracker: b.watermarkTracker, replicas: &b.replicas, circleReader: b.circleReader, activitySignal: &b.activitySignal,

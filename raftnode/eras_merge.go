@@ -16,9 +16,8 @@ type circleMergeInfo struct {
 
 func (e *eraManager) circleMergeInfoFrom(theirs circlestate.View) (merge circleMergeInfo) {
 	var m circlestate.CompletedMerge
-	_ = e.core.circleReader.ViewCircleState(func(mine circlestate.View) error { // without a circle, there was no circle merge
+	circlestate.Inspect(e.core.circleReader, func(mine circlestate.View) {
 		m, _ = theirs.FindCompletedMerge(mine.Roster().Circle(), e.core.cfg.Box)
-		return nil
 	})
 	merge = circleMergeInfo{m.JoinedCircleID, map[ident.ShardID][]ident.BoxID{}}
 	for _, shard := range m.CommonSpaces {
@@ -55,10 +54,8 @@ func (g *raftGroup) isMemberPresent(box ident.BoxID) bool {
 	if !g.core.peerTracker.IsMember(box) || g.replacedVoters[g.membership.ReplicaOnBox(box)] {
 		return false
 	}
-	var minLiveID ident.ReplicaID
-	_ = g.core.circleReader.ViewCircleState(func(v circlestate.View) error { // on error, minLiveID stays zero, so every replica ID counts as live
-		minLiveID = v.ReplicaIDFloor(g.shard, box)
-		return nil
+	minLiveID := circlestate.Read(g.core.circleReader, func(v circlestate.View) ident.ReplicaID { // on error, minLiveID stays zero, so every replica ID counts as live
+		return v.ReplicaIDFloor(g.shard, box)
 	})
 	// mutant: wait for former voters after a circle merge
 	return g.membership.ReplicaOnBox(box) >= minLiveID

@@ -56,9 +56,8 @@ func (ns *evictionManager) runNoticeTimers(ctx context.Context) {
 
 func (ns *evictionManager) advanceNotices(ctx context.Context, progress map[ident.AccountID]evictionNoticeProgress) {
 	var current, recorded map[ident.AccountID]circlestate.EvictionNotice
-	_ = ns.circleReader.ViewCircleState(func(v circlestate.View) error { // on error, the maps stay empty and no notice period advances
+	circlestate.Inspect(ns.circleReader, func(v circlestate.View) { // on error, the maps stay empty and no notice period advances
 		current, recorded = v.EvictionNotices(ns.cfg.Box), v.BoxSettings(ns.cfg.Box).EvictionNotices
-		return nil
 	})
 	maps.DeleteFunc(progress, func(who ident.AccountID, r evictionNoticeProgress) bool {
 		return current[who].IssuedOrReadAtIndex != r.issuedAtIndex

@@ -29,11 +29,10 @@ type possiblyLostSpace struct {
 // other boxes, which must then be queried again.
 func (ns *evictionManager) annotateSpaces(ctx context.Context, boxes []placement.Box, spaces []placement.Space) (_ []placement.Space, askAgain bool) {
 	var suspects []possiblyLostSpace
-	_ = ns.circleReader.ViewCircleState(func(v circlestate.View) error { // an error is unlikely, because the planner has just read the circle state
+	circlestate.Inspect(ns.circleReader, func(v circlestate.View) {
 		suspects = ns.findPossiblyLostSpaces(v, boxes)
 		spaces = slices.DeleteFunc(spaces, func(s placement.Space) bool { return v.IsSpaceLost(s.ID) })
 		markExpiredNotices(v, boxes, spaces)
-		return nil
 	})
 	waits := slices.ContainsFunc(spaces, func(s placement.Space) bool { return s.NeedsCompletenessCheck(boxes) })
 	waits = waits || placement.AwaitsSuccessor(boxes, spaces)

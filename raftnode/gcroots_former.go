@@ -8,6 +8,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/placement"
 	"redhen/raftnode/storage/chunk"
 )
 
@@ -34,8 +35,12 @@ const minConfirmingHouses = 2
 // the space's chunks. Two boxes that have both dropped the space can therefore never each delete a
 // chunk because the other has it.
 func (rs *gcRoots) unconfirmedChunks(ctx context.Context, unneeded []chunk.Hash) (map[chunk.Hash]bool, error) {
+	former, err := rs.formerSpaces()
+	if err != nil {
+		return nil, err
+	}
 	stay := map[chunk.Hash]bool{}
-	for shard, replicaID := range rs.formerSpaces() {
+	for shard, replicaID := range former {
 		houses, err := rs.queryHousesStoringChunks(ctx, shard, unneeded)
 		if err != nil {
 			return nil, err
@@ -55,23 +60,30 @@ func (rs *gcRoots) unconfirmedChunks(ctx context.Context, unneeded []chunk.Hash)
 }
 
 // formerSpaces returns the spaces of which chunks may be left on this box, each with the last
-// replica ID that it had here.
-func (rs *gcRoots) formerSpaces() map[ident.ShardID]ident.ReplicaID {
-	var spaces []circlestate.Space
-	_ = rs.circleReader.ViewCircleState(func(v circlestate.View) error { // an error is unlikely, because the caller has just read the circle state
-		spaces = v.Spaces()
-		return nil
+// replica ID that it had here. It fails if the circle state cannot be read, because the chunks of a
+// space that is missing from the result are deleted without confirmation.
+func (rs *gcRoots) formerSpaces() (map[ident.ShardID]ident.ReplicaID, error) {
+	placements, err := circlestate.ReadChecked(rs.circleReader, func(v circlestate.View) map[ident.ShardID]circlestate.Placement {
+		bySpace := map[ident.ShardID]circlestate.Placement{}
+		for _, s := range v.Spaces() {
+			bySpace[s.ID], _ = v.Placement(s.ID)
+		}
+		return bySpace
 	})
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", errRootsUnknown, err)
+	}
+	isOnOtherMember := func(r placement.Replica) bool { return r.Box != rs.cfg.Box && rs.peerTracker.IsMember(r.Box) }
 	former := map[ident.ShardID]ident.ReplicaID{}
-	for _, s := range spaces {
-		if rs.replicas.get(s.ID) != nil || !slices.ContainsFunc(rs.circleReader.otherReplicaHolders(s.ID), rs.peerTracker.IsMember) {
+	for shard, p := range placements {
+		if rs.replicas.get(shard) != nil || !slices.ContainsFunc(p.Replicas, isOnOtherMember) {
 			continue
 		}
-		if replicaID := rs.replicaDir.HighestUsedReplicaID(s.ID); replicaID != rs.formerReplicasWithoutChunks[s.ID] {
-			former[s.ID] = replicaID
+		if replicaID := rs.replicaDir.HighestUsedReplicaID(shard); replicaID != rs.formerReplicasWithoutChunks[shard] {
+			former[shard] = replicaID
 		}
 	}
-	return former
+	return former, nil
 }
 
 // queryHousesStoringChunks returns, for each chunk in hs that the space needs, the houses that store it.
@@ -147,13 +159,11 @@ func (rs *gcRoots) serveListChunks(ctx context.Context, _ ident.BoxID, shard ide
 // isWillingHolder reports whether the circle state assigns a replica of the space to this box and
 // the box intends to keep it: the box is not retiring, and its keeper does not refuse to host the
 // space's owner.
-func (rs *gcRoots) isWillingHolder(shard ident.ShardID) (willing bool) {
-	_ = rs.circleReader.ViewCircleState(func(v circlestate.View) error { // without a circle, the box keeps nothing
+func (rs *gcRoots) isWillingHolder(shard ident.ShardID) bool {
+	return circlestate.Read(rs.circleReader, func(v circlestate.View) bool { // without a circle, the box keeps nothing
 		s, _ := v.Space(shard)
 		p, _ := v.Placement(shard)
 		set := v.BoxSettings(rs.cfg.Box)
-		willing = p.ReplicaIDOnBox(rs.cfg.Box) != 0 && !set.IsRetiring && !slices.Contains(set.RefusedAccounts, s.OwnerID)
-		return nil
+		return p.ReplicaIDOnBox(rs.cfg.Box) != 0 && !set.IsRetiring && !slices.Contains(set.RefusedAccounts, s.OwnerID)
 	})
-	return willing
 }

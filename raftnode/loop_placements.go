@@ -24,9 +24,8 @@ func (p *placementCache) current(c *circleReader) map[ident.ShardID]circlestate.
 	}
 	if applied := rep.AppliedIndex(); p.circleReplica != rep || p.appliedIndex != applied || p.placementsByShard == nil {
 		*p = placementCache{circleReplica: rep, appliedIndex: applied}
-		_ = c.ViewCircleState(func(v circlestate.View) error { // an unreadable circle state yields no placements
+		circlestate.Inspect(c, func(v circlestate.View) { // an unreadable circle state yields no placements
 			p.placementsByShard = maps.Collect(v.Placements())
-			return nil
 		})
 	}
 	return p.placementsByShard

@@ -210,7 +210,7 @@ var mutants = []mutant{
 	{name: "let a second copy give way", failingTest: "TestReleaseSurplus_KeepsInvariants", testPackage: "fsm/placement", mutation: forceCondition},
 	{name: "drop a copy before its successor is complete", failingTest: "TestPlan_SecondBoxNeverLowersCompleteHouses", testPackage: "fsm/placement", mutation: forceCondition},
 	{name: "let released copies return during an upload", failingTest: "TestSurplus_GivesWayToOneLargeUpload", isQuick: true, mutation: skipStatement},
-	{name: "treat the giver as the keeper of an unclaimed gift", failingTest: "TestGift_ReservesShareForRecipient", testPackage: "../appliance/appliancetest", mutation: `if t.KeeperSharePercent = rs.keeperShare.percent.Load(); true { s, _ := v.Space(space); owner = s.OwnerID; return nil }`},
+	{name: "treat the giver as the keeper of an unclaimed gift", failingTest: "TestGift_ReservesShareForRecipient", testPackage: "../appliance/appliancetest", mutation: `if t.KeeperSharePercent = rs.keeperShare.percent.Load(); true { s, _ := v.Space(space); owner = s.OwnerID; return }`},
 	{name: "send content to a box that has refused it for lack of space", failingTest: "TestParkedWrites_WaitSilentlyUntilRoomAppears", isQuick: true, mutation: skipStatement},
 	{name: "retry a refused write instead of parking it", failingTest: fullDisksScenario, mutation: `s.peerRooms.update(s.otherVoterBoxes(s.membership())[0], func(r *peerRoom) { r.mustAsk = false }); return nil`},
 	{name: "never release a parked write", failingTest: fullDisksScenario, mutation: skipStatement},

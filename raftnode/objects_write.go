@@ -245,9 +245,8 @@ func (s *Space) untilPartitioned(ctx context.Context) (context.Context, context.
 // with the file or object at the given path.
 func (s *Space) reportToManagers(kind circlestate.FileEventKind, name string) {
 	var space circlestate.Space
-	_ = s.core.circleReader.ViewCircleState(func(v circlestate.View) error { // without a circle, nobody can be told
+	circlestate.Inspect(s.core.circleReader, func(v circlestate.View) {
 		space, _ = v.Space(s.id)
-		return nil
 	})
 	owner := circlestate.SpaceMember{Account: space.OwnerID, Permission: circlestate.PermissionManage}
 	for _, m := range append([]circlestate.SpaceMember{owner}, space.Members...) {

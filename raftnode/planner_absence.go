@@ -70,7 +70,7 @@ func (pl *placementPlanner) observeAbsences() {
 	if pl.circleReader.Partitioned() {
 		return
 	}
-	_ = pl.circleReader.ViewCircleState(func(v circlestate.View) error { // without a circle, there are no other boxes
+	circlestate.Inspect(pl.circleReader, func(v circlestate.View) {
 		recorded := v.Absences()
 		for _, box := range append(pl.peerTracker.OtherMembers(), pl.cfg.Box) {
 			isOnline := pl.peerTracker.IsOnline(box)
@@ -86,7 +86,6 @@ func (pl *placementPlanner) observeAbsences() {
 			}
 			t.timers[box] = timer
 		}
-		return nil
 	})
 }
 
@@ -126,10 +125,9 @@ func (pl *placementPlanner) commitAbsences(ctx context.Context) (again bool) {
 	var cmd circlestate.Command
 	var next map[ident.BoxID]circlestate.Absence
 	isChanged := false
-	_ = pl.circleReader.ViewCircleState(func(v circlestate.View) error { // on error, nothing changes
+	circlestate.Inspect(pl.circleReader, func(v circlestate.View) { // on error, nothing changes
 		next = pl.nextAbsences(v)
 		cmd, isChanged = v.SetAbsencesCommand(next)
-		return nil
 	})
 	if isChanged && pl.evictionManager.proposeOnce(ctx, cmd) {
 		pl.logAbsenceChanges(next)
@@ -221,13 +219,12 @@ func leaderShardStatus(answers []Status, shard ident.ShardID) (lead ShardStatus)
 
 // silentBoxes returns the boxes that the circle state marks as silent and that are still offline.
 func (c *circleReader) silentBoxes() (silent []ident.BoxID) {
-	_ = c.ViewCircleState(func(v circlestate.View) error { // without a circle, no box is silent
+	circlestate.Inspect(c, func(v circlestate.View) {
 		for box, a := range v.Absences() {
 			if a.State == circlestate.BoxSilent && !c.peerTracker.IsOnline(box) {
 				silent = append(silent, box)
 			}
 		}
-		return nil
 	})
 	return silent
 }

@@ -65,14 +65,12 @@ func (pl *placementPlanner) planNextRebalanceMove(ctx context.Context, boxes []p
 // be at format level 2 or later, because only then do boxes report the sizes of spaces. In
 // addition, no split, circle merge or removal of a box may be awaiting a decision. The report of a
 // silent box is exempt, because it may never be confirmed.
-func (pl *placementPlanner) canRebalance() (may bool) {
-	_ = pl.circleReader.ViewCircleState(func(v circlestate.View) error { // an error is unlikely, because the planner has just read the circle state
+func (pl *placementPlanner) canRebalance() bool {
+	return circlestate.Read(pl.circleReader, func(v circlestate.View) bool {
 		e, _ := v.PendingMerge()
 		blocks := func(p circlestate.Petition) bool { return v.Absences()[p.ReportedBox()].State != circlestate.BoxSilent }
-		may = v.FormatLevel() >= 2 && !slices.ContainsFunc(v.Petitions(), blocks) && !e.IsActive()
-		return nil
+		return v.FormatLevel() >= 2 && !slices.ContainsFunc(v.Petitions(), blocks) && !e.IsActive()
 	})
-	return may
 }
 
 // isPlacementFullyReplicated reports whether the leader of space s, according to the box statuses

@@ -44,26 +44,24 @@ func (pl *placementPlanner) fillSpaceSizes(spaces []placement.Space) {
 
 // CapacityShortfalls implements [Node.CapacityShortfalls].
 func (pl *placementPlanner) CapacityShortfalls() (list []placement.CapacityShortage) {
-	_ = pl.circleReader.ViewCircleState(func(v circlestate.View) error { // without a circle, there are no shortfalls
+	circlestate.Inspect(pl.circleReader, func(v circlestate.View) {
 		if v.Roster() != nil && v.StoredFormatLevel() >= 2 {
 			boxes, spaces := buildPlannerInput(v, map[ident.ShardID]uint64{})
 			pl.fillCapacitiesAndSpaceSizes(v, boxes, spaces)
 			list = placement.FindCapacityShortages(boxes, spaces)
 		}
-		return nil
 	})
 	return list
 }
 
 // newHouseLoad implements [Node.NewHouseLoad].
 func (pl *placementPlanner) newHouseLoad() (bytes int64) {
-	_ = pl.circleReader.ViewCircleState(func(v circlestate.View) error { // without a circle, there is nothing to store
+	circlestate.Inspect(pl.circleReader, func(v circlestate.View) {
 		if v.Roster() != nil {
 			boxes, spaces := buildPlannerInput(v, map[ident.ShardID]uint64{})
 			pl.fillCapacitiesAndSpaceSizes(v, boxes, spaces)
 			bytes = placement.NewHouseLoad(boxes, spaces)
 		}
-		return nil
 	})
 	return bytes
 }

@@ -36,9 +36,9 @@ const exactUsageCountTimeout = 10 * time.Second
 // policyAndOwnerOf returns the keeper's quota settings and the owner of a space. Without a circle state, no
 // quota applies.
 func (rs *quotaEnforcer) policyAndOwnerOf(space ident.ShardID) (t quota.Policy, owner ident.AccountID) {
-	_ = rs.circleReader.ViewCircleState(func(v circlestate.View) error {
+	circlestate.Inspect(rs.circleReader, func(v circlestate.View) {
 		if v.Roster() == nil {
-			return nil
+			return
 		}
 		box, _ := v.Roster().Box(rs.cfg.Box)
 		set := v.BoxSettings(rs.cfg.Box)
@@ -49,7 +49,6 @@ func (rs *quotaEnforcer) policyAndOwnerOf(space ident.ShardID) (t quota.Policy, 
 		}
 		s, _ := v.Space(space)
 		owner = s.OwnerID
-		return nil
 	})
 	return t, owner
 }
@@ -110,14 +109,13 @@ func (rs *quotaEnforcer) addQuotaUsageToStatus(st *Status) {
 	use, _ := rs.ledger.UsageByOthers(t)
 	st.Quota = QuotaStatus{BytesUsedByOthers: use.UsedBytes, IsNotYetEnforced: use.QuotaUnconfirmed}
 	owners := map[ident.ShardID]ident.AccountID{}
-	_ = rs.circleReader.ViewCircleState(func(v circlestate.View) error { // without a circle, no space has an owner
+	circlestate.Inspect(rs.circleReader, func(v circlestate.View) {
 		for _, sh := range st.Shards {
 			if sh.LocalReplicaID != 0 {
 				s, _ := v.Space(sh.Shard)
 				owners[sh.Shard] = s.OwnerID
 			}
 		}
-		return nil
 	})
 	for i, sh := range st.Shards {
 		if sh.LocalReplicaID == 0 || sh.Shard == ident.CircleShard {

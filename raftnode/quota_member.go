@@ -200,15 +200,14 @@ func (s *Space) isMemberWrite(v circlestate.View, author ident.AccountID) bool {
 // their own box, no quota limits a keeper's own spaces, so these do not count.
 func (s *Space) memberQuota(author ident.AccountID) (a UserQuota) {
 	var own []circlestate.Space
-	_ = s.core.circleReader.ViewCircleState(func(v circlestate.View) error { // without a circle, there is no limit
+	circlestate.Inspect(s.core.circleReader, func(v circlestate.View) { // without a circle, there is no limit
 		if !s.isMemberWrite(v, author) {
-			return nil
+			return
 		}
 		a = quotaLimitOf(v, author)
 		if box, _ := v.Roster().Box(s.core.cfg.Box); a.HasLimit && box.KeeperID != author {
 			own = spacesOwnedBy(v, author)
 		}
-		return nil
 	})
 	if a.HasLimit {
 		s.core.quotaEnforcer.fillUsage(&a, author, own)
@@ -221,9 +220,8 @@ func (s *Space) memberQuota(author ident.AccountID) (a UserQuota) {
 func (s *Space) chargeMember(author ident.AccountID, op catalog.Op) (finish func()) {
 	isMember := false
 	if op.Content != nil && op.Content.Size > 0 {
-		_ = s.core.circleReader.ViewCircleState(func(v circlestate.View) error { // without a circle, there are no members
+		circlestate.Inspect(s.core.circleReader, func(v circlestate.View) {
 			isMember = s.isMemberWrite(v, author)
-			return nil
 		})
 	}
 	if !isMember {

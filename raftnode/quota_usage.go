@@ -44,7 +44,7 @@ type usageCache struct {
 // replicasByOwner returns the local replicas, grouped by the owner of their space.
 func (rs *quotaEnforcer) replicasByOwner() map[ident.AccountID]ownerReplicas {
 	all, reps := map[ident.AccountID]ownerReplicas{}, rs.replicas.all()
-	_ = rs.circleReader.ViewCircleState(func(v circlestate.View) error { // without a circle, no user owns anything
+	circlestate.Inspect(rs.circleReader, func(v circlestate.View) {
 		for _, shard := range slices.Sorted(maps.Keys(reps)) {
 			s, ok := v.Space(shard)
 			if !ok {
@@ -56,7 +56,6 @@ func (rs *quotaEnforcer) replicasByOwner() map[ident.AccountID]ownerReplicas {
 			}
 			all[s.OwnerID] = slices.Insert(all[s.OwnerID], at, reps[shard])
 		}
-		return nil
 	})
 	return all
 }

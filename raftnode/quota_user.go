@@ -89,7 +89,7 @@ func spacesOwnedBy(v circlestate.View, user ident.AccountID) []circlestate.Space
 func (rs *quotaEnforcer) UserQuotas() map[ident.AccountID]UserQuota {
 	all := map[ident.AccountID]UserQuota{}
 	var spaces []circlestate.Space
-	_ = rs.circleReader.ViewCircleState(func(v circlestate.View) error { // without a circle, there are no users
+	circlestate.Inspect(rs.circleReader, func(v circlestate.View) {
 		if v.Roster() != nil && v.StoredFormatLevel() >= 2 {
 			spaces = v.Spaces()
 			limited := usersWithQuota(v)
@@ -99,7 +99,6 @@ func (rs *quotaEnforcer) UserQuotas() map[ident.AccountID]UserQuota {
 				}
 			}
 		}
-		return nil
 	})
 	used := rs.usageByOwner(spaces)
 	for who, a := range all {
@@ -142,10 +141,10 @@ func (e *QuotaExceededError) Unwrap() error { return chunk.ErrDiskFull }
 // ownerQuota returns the quota of the space's owner. No quota limits a keeper on their own box.
 func (s *Space) ownerQuota() (owner ident.AccountID, a UserQuota) {
 	var spaces []circlestate.Space
-	_ = s.core.circleReader.ViewCircleState(func(v circlestate.View) error { // without a circle, there is no limit
+	circlestate.Inspect(s.core.circleReader, func(v circlestate.View) { // without a circle, there is no limit
 		space, ok := v.Space(s.id)
 		if !ok || v.StoredFormatLevel() < 2 {
-			return nil
+			return
 		}
 		if box, _ := v.Roster().Box(s.core.cfg.Box); box.KeeperID != space.OwnerID {
 			owner, a = space.OwnerID, quotaLimitOf(v, space.OwnerID)
@@ -153,7 +152,6 @@ func (s *Space) ownerQuota() (owner ident.AccountID, a UserQuota) {
 		if a.HasLimit {
 			spaces = spacesOwnedBy(v, owner)
 		}
-		return nil
 	})
 	if a.HasLimit {
 		s.core.quotaEnforcer.fillUsage(&a, owner, spaces)
@@ -190,13 +188,12 @@ func (s *Space) newQuotaExceededError(a chargedQuota, author ident.AccountID) er
 		AuthorIsOwner: a.user == author && !a.isMember,
 		IsMemberQuota: a.isMember,
 	}
-	_ = s.core.circleReader.ViewCircleState(func(v circlestate.View) error { // the error is useful without the names
+	circlestate.Inspect(s.core.circleReader, func(v circlestate.View) { // the error is useful without the names
 		for _, id := range a.LimitingKeepers {
 			if keeper, ok := v.Account(id); ok {
 				e.LimitingKeepers = append(e.LimitingKeepers, cmp.Or(keeper.FullName, keeper.LoginName))
 			}
 		}
-		return nil
 	})
 	return e
 }

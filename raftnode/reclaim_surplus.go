@@ -130,9 +130,9 @@ func (sr *surplusReleaser) hasFailedRecently() bool {
 // readInput returns the current placements. The result is empty if no copy may give way: the box
 // has no reserve that would keep the copy from returning, or it may be about to leave the circle.
 func (sr *surplusReleaser) readInput() (in surplusInput) {
-	_ = sr.core.circleReader.ViewCircleState(func(v circlestate.View) error { // without a circle, there are no copies
+	circlestate.Inspect(sr.core.circleReader, func(v circlestate.View) {
 		if v.Roster() == nil || sr.core.cfg.KeeperDiskReserveDivisor == 0 {
-			return nil
+			return
 		}
 		var petitions []roster.Change
 		for _, p := range v.Petitions() {
@@ -142,7 +142,7 @@ func (sr *surplusReleaser) readInput() (in surplusInput) {
 			return slices.ContainsFunc(petitions, func(c roster.Change) bool { return isBoxStolenOrSplitOff(c, box) })
 		}
 		if mayLeave(sr.core.cfg.Box) {
-			return nil
+			return
 		}
 		in.versions = map[ident.ShardID]uint64{}
 		in.boxes, in.spaces = buildPlannerInput(v, in.versions)
@@ -150,7 +150,6 @@ func (sr *surplusReleaser) readInput() (in surplusInput) {
 		for i, b := range in.boxes {
 			in.boxes[i].IsOffline = mayLeave(b.ID) || !sr.core.peerTracker.IsOnline(b.ID)
 		}
-		return nil
 	})
 	return in
 }

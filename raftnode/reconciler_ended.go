@@ -41,10 +41,8 @@ func (sw *replicaReconciler) watchSoftDeletedSpaces(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		var ended []circlestate.Space
-		_ = sw.circleReader.ViewCircleState(func(v circlestate.View) error { // without a circle, there are no spaces
-			ended = slices.DeleteFunc(v.Spaces(), func(s circlestate.Space) bool { return s.DeletedAt == 0 })
-			return nil
+		ended := circlestate.Read(sw.circleReader, func(v circlestate.View) []circlestate.Space {
+			return slices.DeleteFunc(v.Spaces(), func(s circlestate.Space) bool { return s.DeletedAt == 0 })
 		})
 		for _, s := range ended {
 			if err := sw.purgeSpaceIfDue(ctx, s); err != nil && ctx.Err() == nil {
@@ -73,11 +71,7 @@ func (sw *replicaReconciler) purgeSpaceIfDue(ctx context.Context, s circlestate.
 // permanently deleted space. again is true if more steps are needed. It must not run while the
 // writes of a diverged replica are being merged back, because that merge writes to the journals.
 func (sw *replicaReconciler) cleanUpPurgedSpaces(ctx context.Context) (again bool) {
-	var purged []ident.ShardID
-	_ = sw.circleReader.ViewCircleState(func(v circlestate.View) error { // without a circle, there are no spaces
-		purged = v.PurgedSpaces()
-		return nil
-	})
+	purged := circlestate.Read(sw.circleReader, circlestate.View.PurgedSpaces)
 	next := map[ident.ShardID]bool{}
 	for _, shard := range purged {
 		next[shard] = sw.cleanedUpSpaces[shard] && sw.replicas.get(shard) == nil || sw.cleanUpPurgedSpace(ctx, shard)

@@ -29,12 +29,10 @@ var (
 
 // isSpaceLost reports whether the circle has recorded a space as lost, which means that no box is
 // assigned a replica of it.
-func (c *circleReader) isSpaceLost(shard ident.ShardID) (lost bool) {
-	_ = c.ViewCircleState(func(v circlestate.View) error { // without a circle, nothing is known
-		lost = v.IsSpaceLost(shard)
-		return nil
+func (c *circleReader) isSpaceLost(shard ident.ShardID) bool {
+	return circlestate.Read(c, func(v circlestate.View) bool {
+		return v.IsSpaceLost(shard)
 	})
-	return lost
 }
 
 // errIfLost returns [ErrSpaceLost] if there is no copy to read from, and therefore none to write

@@ -72,6 +72,7 @@ type replica struct {
 	mu                 sync.Mutex
 	phase              replicaPhase
 	failErr            error          // why this replica stopped; nil while it works
+	foundClosedAt      time.Time      // when a read of the circle state first found the state closed
 	changeCh           chan struct{}  // closed and replaced at every change
 	cachedSnapshot     *localSnapshot // the last snapshot made here, while it is recent enough to reuse
 	logEndSnapshot     *localSnapshot // snapshot with the whole log applied, for a replica whose log is lost

@@ -152,10 +152,9 @@ func queryFolder(v catalog.View, q readRequest, now catalog.Clock) (r readReply,
 func (s *Space) pathForAuthor(w catalog.Write, dir catalog.NodeID, name string) string {
 	var shares []circlestate.Space
 	isPrivate := true
-	_ = s.core.circleReader.ViewCircleState(func(v circlestate.View) error { // on error, the path stays private
+	circlestate.Inspect(s.core.circleReader, func(v circlestate.View) { // on error, the path stays private
 		sp, _ := v.Space(s.id)
 		isPrivate, shares = v.IsPersonalSpace(sp) && sp.OwnerID != w.Author, v.FolderShares(w.Author)
-		return nil
 	})
 	path := s.pathOf(dir, name)
 	// mutant: tell a member where the shared folder lies

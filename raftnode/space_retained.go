@@ -47,11 +47,7 @@ func (r *replica) retainedBytes() int64 {
 
 // retainedBytesByOwner implements [Node.RetainedBytesByOwner].
 func (rm *diskReclaimer) retainedBytesByOwner() map[ident.AccountID]int64 {
-	var spaces []circlestate.Space
-	_ = rm.circleReader.ViewCircleState(func(v circlestate.View) error { // without a circle, there are no spaces
-		spaces = v.Spaces()
-		return nil
-	})
+	spaces := circlestate.Read(rm.circleReader, circlestate.View.Spaces)
 	byOwner := map[ident.AccountID]int64{}
 	for _, space := range spaces {
 		if rep := rm.replicas.get(space.ID); rep != nil && space.Bucket == nil && space.DeletedAt == 0 {

@@ -29,9 +29,8 @@ func (b *Box) TakeSnapshot() StateSnapshot {
 	b.env.T.Helper()
 	synctest.Wait() // ensures that no file is half-written
 	s := StateSnapshot{FileChecksums: map[string]string{}}
-	_ = b.RaftNode().ViewCircleState(func(v circlestate.View) error { // fails if the box is in no circle
+	circlestate.Inspect(b.RaftNode(), func(v circlestate.View) {
 		s.CircleStateLines = describeCircleState(v)
-		return nil
 	})
 	err := filepath.WalkDir(b.StateDir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !d.Type().IsRegular() || d.Name() == statedir.PeerAddressesFile || strings.HasSuffix(path, statedir.SuffixNew) {

@@ -103,12 +103,8 @@ func (a *Appliance) openNetworkAndRaftNode() (err error) {
 
 // uploadBandwidthLimit returns the upload bandwidth that the keeper of this box currently allows, in bytes
 // per second. Zero means unlimited.
-func (a *Appliance) uploadBandwidthLimit(time.Time) (limit int64) {
-	_ = a.core.Node.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no limit
-		limit = v.BoxSettings(a.core.BoxID).UploadLimitAt(a.localTime())
-		return nil
-	})
-	return limit
+func (a *Appliance) uploadBandwidthLimit(time.Time) int64 {
+	return circlestate.ReadBoxSettings(a.core.Node, a.core.BoxID).UploadLimitAt(a.localTime())
 }
 
 // openCircle opens the accounts and the component through which the circle is administered.

@@ -139,13 +139,12 @@ func (n localNames) ownMDNSLabels() []string {
 	all := localname.LabelsFor(n.core.Circle.Roster())
 	labels := slices.Clone(all.BoxLabels(n.core.BoxID))
 	var formerLabels []string
-	_ = n.core.Node.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no former names
+	circlestate.Inspect(n.core.Node, func(v circlestate.View) {
 		for _, m := range v.CompletedMerges() {
 			if i := slices.IndexFunc(m.RenamedBoxOldNames, func(f circlestate.JoiningBoxPlan) bool { return f.Box == n.core.BoxID }); i >= 0 {
 				formerLabels = append(formerLabels, localname.DNSLabel(m.RenamedBoxOldNames[i].HouseName), localname.DNSLabel(m.RenamedBoxOldNames[i].Name))
 			}
 		}
-		return nil
 	})
 	for _, label := range formerLabels {
 		ownsLabel := func(box ident.BoxID) bool { return slices.Contains(all.BoxLabels(box), label) }

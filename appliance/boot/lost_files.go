@@ -41,10 +41,9 @@ func pathForAuthor(c *core.Core, grants *audience.Grants, f catalog.SearchResult
 	if !ok {
 		return ""
 	}
-	_ = c.Node.ViewCircleState(func(v circlestate.View) error { // on error, the file stays unnamed
+	circlestate.Inspect(c.Node, func(v circlestate.View) { // on error, the file stays unnamed
 		sp, _ := v.SpaceOrShareByName(name)
 		path = sp.Title + inside
-		return nil
 	})
 	return path
 }

@@ -56,12 +56,8 @@ func (c *Circle) rosterForInviter() *roster.State {
 }
 
 // Roster returns the roster of the circle, or nil if this box is not in a circle.
-func (c *Circle) Roster() (r *roster.State) {
-	_ = c.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no roster
-		r = v.Roster()
-		return nil
-	})
-	return r
+func (c *Circle) Roster() *roster.State {
+	return circlestate.ReadRoster(c.cfg.RaftNode)
 }
 
 // BoxID returns the ID of this box.

@@ -15,9 +15,8 @@ import (
 // entry. It returns the zero value while b is down.
 func (b *Box) RosterEntry(of *Box) (box roster.Box) {
 	if n, err := b.RunningNode(); err == nil {
-		_ = n.ViewCircleState(func(v circlestate.View) error { // the error is ignored because a box without a circle has no membership list
+		circlestate.Inspect(n, func(v circlestate.View) {
 			box, _ = v.Roster().Box(of.BoxKey.BoxID())
-			return nil
 		})
 	}
 	return box
@@ -103,9 +102,8 @@ func (b *Box) MoveToCircleOf(ctx context.Context, to *Box) error {
 // down.
 func (b *Box) CircleID() (id ident.CircleID) {
 	if n, err := b.RunningNode(); err == nil {
-		_ = n.ViewCircleState(func(v circlestate.View) error { // the error is ignored because a box without a circle has no circle ID
+		circlestate.Inspect(n, func(v circlestate.View) {
 			id = v.Roster().Circle()
-			return nil
 		})
 	}
 	return id

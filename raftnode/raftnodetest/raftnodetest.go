@@ -194,9 +194,8 @@ func (c *Circle) boxIDs() (ids []ident.BoxID) {
 func (c *Circle) AnyRunningBox() *Box {
 	up := c.RunningBoxes()
 	i := slices.IndexFunc(up, func(b *Box) (member bool) {
-		_ = b.Node.ViewCircleState(func(v circlestate.View) error { // a box without a circle is not a member
+		circlestate.Inspect(b.Node, func(v circlestate.View) {
 			member = v.Roster().IsActive(b.BoxKey.BoxID())
-			return nil
 		})
 		return member
 	})

@@ -125,10 +125,9 @@ func (l *Log) RecordRead(spaceName string, reader ident.AccountID) {
 	}
 	var sp circlestate.Space
 	var owner circlestate.Account
-	_ = l.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // the caller has just opened the space in the same state
+	circlestate.Inspect(l.cfg.RaftNode, func(v circlestate.View) {
 		sp, _ = v.SpaceByName(spaceName)
 		owner, _ = v.Account(sp.OwnerID)
-		return nil
 	})
 	switch {
 	case owner.ID == "" || owner.ID == reader:
@@ -156,15 +155,13 @@ func (l *Log) newNotice(user ident.AccountID, kind Kind, subject string, credent
 	return n
 }
 
-func (l *Log) place() (p Place) {
-	_ = l.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // a record may lack its place
+func (l *Log) place() Place {
+	return circlestate.Read(l.cfg.RaftNode, func(v circlestate.View) Place { // a record may lack its place
 		box, _ := v.Roster().Box(l.cfg.Box)
 		house, _ := v.Roster().House(box.House)
 		keeper, _ := v.Account(box.KeeperID)
-		p = Place{box.Name, house.Name, cmp.Or(keeper.FullName, keeper.LoginName)}
-		return nil
+		return Place{box.Name, house.Name, cmp.Or(keeper.FullName, keeper.LoginName)}
 	})
-	return p
 }
 
 // isRecent reports whether t is less than d ago. A time far in the future comes from a wrong clock.

@@ -103,13 +103,11 @@ func spaceCredentials(v circlestate.View, user ident.AccountID) (list []Credenti
 }
 
 // PasswordID returns a value that changes whenever the user's password is set.
-func (l *Log) PasswordID(user ident.AccountID) (id string) {
-	_ = l.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // after an error, the ID matches no password
+func (l *Log) PasswordID(user ident.AccountID) string {
+	return circlestate.Read(l.cfg.RaftNode, func(v circlestate.View) string { // after an error, the ID matches no password
 		account, _ := v.Account(user)
-		id = hashID(account.PasswordRecord)
-		return nil
+		return hashID(account.PasswordRecord)
 	})
-	return id
 }
 
 // hashID returns an ID that no app password can have.

@@ -52,9 +52,8 @@ func (v *Vault) AcquireLease(ctx context.Context, name string) (*Lease, error) {
 // currentLease returns the named lease as recorded in the circle state, or the zero value if it is
 // unknown.
 func (v *Vault) currentLease(name string) (l circlestate.Lease) {
-	_ = v.cfg.RaftNode.ViewCircleState(func(d circlestate.View) error {
+	circlestate.Inspect(v.cfg.RaftNode, func(d circlestate.View) {
 		l, _ = d.Lease(leaseNamePrefix + name)
-		return nil
 	})
 	return l
 }

@@ -210,10 +210,6 @@ func (m *Manager) dropRequest(box ident.BoxID) {
 }
 
 // roster returns the roster in the local circle state, or nil if there is none.
-func (m *Manager) roster() (r *roster.State) {
-	_ = m.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no roster
-		r = v.Roster()
-		return nil
-	})
-	return r
+func (m *Manager) roster() *roster.State {
+	return circlestate.ReadRoster(m.cfg.RaftNode)
 }

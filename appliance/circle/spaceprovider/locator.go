@@ -31,12 +31,10 @@ func (l Locator) LocalSpaces() (held []ident.ShardID, _ error) {
 
 // Holders returns the boxes that have a replica of a space, or nil while the circle state is
 // unavailable.
-func (l Locator) Holders(id ident.ShardID) (boxes []ident.BoxID) {
-	_ = l.node.ViewCircleState(func(v circlestate.View) error {
-		boxes = replicaHolders(v, id)
-		return nil
+func (l Locator) Holders(id ident.ShardID) []ident.BoxID {
+	return circlestate.Read(l.node, func(v circlestate.View) []ident.BoxID {
+		return replicaHolders(v, id)
 	})
-	return boxes
 }
 
 func replicaHolders(v circlestate.View, id ident.ShardID) (boxes []ident.BoxID) {

@@ -18,10 +18,13 @@ import (
 // would otherwise share the folder's photos as a side effect.
 func (s raftSpaceStore) keepFolderLeftOut(ctx context.Context, author ident.AccountID, op catalog.Op) error {
 	dirs := foldersLosingNoMediaFile(op)
-	if len(dirs) == 0 || s.raftNode.CircleFormatLevel() < audience.NotInPhotosMinFormatLevel {
+	if len(dirs) == 0 {
 		return nil
 	}
-	owner, hasPartner := s.personalOwner()
+	owner, hasPartner, err := s.personalOwner()
+	if err != nil {
+		return err
+	}
 	if owner == "" || author == owner && (!hasPartner || audience.IsConfirmed(ctx)) {
 		return nil
 	}
@@ -46,17 +49,21 @@ func foldersLosingNoMediaFile(op catalog.Op) (dirs []catalog.NodeID) {
 	return slices.DeleteFunc(dirs, func(dir catalog.NodeID) bool { return dir == catalog.RootNodeID })
 }
 
-// personalOwner returns the owner if the space is a personal one, and otherwise "".
-func (s raftSpaceStore) personalOwner() (owner ident.AccountID, hasPartner bool) {
-	_ = s.raftNode.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no spaces
+// personalOwner returns the owner if the space is a personal one, and otherwise "". It also returns
+// "" below [audience.NotInPhotosMinFormatLevel], where no folder can be switched off.
+func (s raftSpaceStore) personalOwner() (owner ident.AccountID, hasPartner bool, err error) {
+	err = s.raftNode.ViewCircleState(func(v circlestate.View) error {
 		sp, ok := v.Space(s.Shard())
-		if ok && v.IsPersonalSpace(sp) {
+		if ok && v.IsPersonalSpace(sp) && v.FormatLevel() >= audience.NotInPhotosMinFormatLevel {
 			owner = sp.OwnerID
 			hasPartner = slices.ContainsFunc(audience.ListGrants(v, sp), func(g audience.Grant) bool { return g.Reason == audience.Partner })
 		}
 		return nil
 	})
-	return owner, hasPartner
+	if errors.Is(err, circlestate.ErrNoCircle) {
+		return "", false, nil
+	}
+	return owner, hasPartner, err
 }
 
 // switchOffIfMarked sets [audience.NotInPhotosProp] on a folder that only its .nomedia file leaves

@@ -63,13 +63,12 @@ func (p Provider) WatchShares(ctx context.Context, log *slog.Logger) error {
 
 // spacesWithShareHistory returns the spaces on this box of which something is or was shared.
 func (p Provider) spacesWithShareHistory() (list []ident.ShardID) {
-	_ = p.raftNode.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no shares
+	circlestate.Inspect(p.raftNode, func(v circlestate.View) {
 		for _, a := range v.Accounts() {
 			if v.HasEverShared(a.PersonalSpace) && slices.Contains(replicaHolders(v, a.PersonalSpace), p.box) {
 				list = append(list, a.PersonalSpace)
 			}
 		}
-		return nil
 	})
 	return list
 }

@@ -155,12 +155,10 @@ func (s raftSpaceStore) translateError(err error) error {
 	return TranslateNodeError(err)
 }
 
-func isOnOtherSideOfSplit(node *raftnode.Node, id ident.ShardID) (is bool) {
-	_ = node.ViewCircleState(func(v circlestate.View) error { // a box without a circle has had no split
-		is = len(v.SpaceHoldersOnOtherSide(id)) > 0
-		return nil
+func isOnOtherSideOfSplit(node *raftnode.Node, id ident.ShardID) bool {
+	return circlestate.Read(node, func(v circlestate.View) bool {
+		return len(v.SpaceHoldersOnOtherSide(id)) > 0
 	})
-	return is
 }
 
 // TranslateNodeError wraps an error of the Raft node with the corresponding error of package space,

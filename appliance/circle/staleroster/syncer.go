@@ -184,12 +184,8 @@ func isExtensionOf(longer, known *roster.State) bool {
 	return longer.ChangeCount() > known.ChangeCount() && roster.CommonPrefixLen(longer, known) == known.ChangeCount()
 }
 
-func (syncer *Syncer) localRoster() (mine *roster.State) {
-	_ = syncer.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no roster
-		mine = v.Roster()
-		return nil
-	})
-	return mine
+func (syncer *Syncer) localRoster() *roster.State {
+	return circlestate.ReadRoster(syncer.cfg.RaftNode)
 }
 
 // readChain reads the circle's history of signed membership changes from r. It verifies the changes

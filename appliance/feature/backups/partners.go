@@ -68,14 +68,12 @@ func (g giftInviter) InviteGift(ctx context.Context, name string, quotaBytes int
 }
 
 // nameForPartners returns the name of this box's keeper, or "" if the box is in no circle.
-func (m *Module) nameForPartners() (name string) {
-	_ = m.core.Node.ViewCircleState(func(v circlestate.View) error {
+func (m *Module) nameForPartners() string {
+	return circlestate.Read(m.core.Node, func(v circlestate.View) string {
 		box, _ := v.Roster().Box(m.core.BoxID)
 		keeper, _ := v.Account(box.KeeperID)
-		name = cmp.Or(keeper.FullName, keeper.LoginName, box.Name)
-		return nil
+		return cmp.Or(keeper.FullName, keeper.LoginName, box.Name)
 	})
-	return name
 }
 
 // diskForPartners implements [partner.Config.Disk]. Partners leave the keeper's share alone, and the

@@ -31,10 +31,6 @@ func (c organizerCircle) Users() (users []organizer.User, err error) {
 }
 
 // FormatLevel implements [organizer.Circle]. It returns zero while the circle state is unavailable.
-func (c organizerCircle) FormatLevel() (level uint64) {
-	_ = c.node.ViewCircleState(func(v circlestate.View) error {
-		level = v.FormatLevel()
-		return nil
-	})
-	return level
+func (c organizerCircle) FormatLevel() uint64 {
+	return circlestate.ReadFormatLevel(c.node)
 }

@@ -124,13 +124,12 @@ type burstWatch struct {
 // and a later call returns its result.
 func (s *Service) Notices(ctx context.Context, user ident.AccountID, maxAge time.Duration) (list []Notice) {
 	var spaces []Space
-	_ = s.cfg.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no notices
+	circlestate.Inspect(s.cfg.ViewCircleState, func(v circlestate.View) {
 		for _, record := range v.Spaces() {
 			if sp, err := s.open(v, record, cmp.Or(user, record.OwnerID)); err == nil {
 				spaces = append(spaces, sp)
 			}
 		}
-		return nil
 	})
 	var checks []<-chan struct{}
 	for _, sp := range spaces {

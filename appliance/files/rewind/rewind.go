@@ -47,7 +47,7 @@ type Store interface {
 
 // Config holds the dependencies of a [Service]. All fields are required.
 type Config struct {
-	ViewCircleState func(func(circlestate.View) error) error
+	ViewCircleState circlestate.ViewerFunc
 	OpenStore       func(ident.ShardID) Store
 	// FindSharing returns those fields of a [catalog.Sharing] that say what others can read.
 	FindSharing func(context.Context, circlestate.Space) (catalog.Sharing, error)

@@ -91,9 +91,8 @@ func (sp Space) findDevice(idOrName catalog.DeviceID) (id catalog.DeviceID, err 
 
 func (sp Space) describeDevice(author ident.AccountID, id catalog.DeviceID) (d Device) {
 	d.ID = id
-	_ = sp.service.cfg.ViewCircleState(func(v circlestate.View) error { // the space was just opened from the same state
+	circlestate.Inspect(sp.service.cfg.ViewCircleState, func(v circlestate.View) {
 		d = sp.service.cfg.DescribeDevice(v, sp.user, author, id)
-		return nil
 	})
 	return d
 }
@@ -114,9 +113,8 @@ func (sp Space) describeWriters(p *Preview, losses []*catalog.RewindLoss) {
 	if p.Request.Device != "" {
 		p.Device = sp.describeDevice(deviceUser, p.Request.Device)
 	}
-	_ = sp.service.cfg.ViewCircleState(func(v circlestate.View) error { // on error, nobody is told either
+	circlestate.Inspect(sp.service.cfg.ViewCircleState, func(v circlestate.View) { // on error, nobody is told either
 		p.TellsPeople = len(p.OtherPeople) > 0 && v.FormatLevel() >= catalog.DeviceMinFormatLevel
-		return nil
 	})
 }
 
@@ -147,10 +145,8 @@ func (sp Space) sharedFolderTitles(ctx context.Context, user ident.AccountID) ma
 	if sp.isAlbum && sp.PermissionOf(user) != circlestate.PermissionNone {
 		return map[string]string{"/": cmp.Or(sp.Title, sp.Name)}
 	}
-	var shares []circlestate.Space
-	_ = sp.service.cfg.ViewCircleState(func(v circlestate.View) error { // on error, the notice names no folders
-		shares = v.FolderShares(user)
-		return nil
+	shares := circlestate.Read(sp.service.cfg.ViewCircleState, func(v circlestate.View) []circlestate.Space { // on error, the notice names no folders
+		return v.FolderShares(user)
 	})
 	titles := map[string]string{}
 	for _, share := range shares {
@@ -218,7 +214,7 @@ func isInLostShare(v circlestate.View, user ident.AccountID, name string) bool {
 // ForeignRewinds returns the rewinds that a user should still hear of, newest first. It leaves out the
 // files that the user can no longer restore, because they have lost access.
 func (s *Service) ForeignRewinds(user ident.AccountID) (list []ForeignRewind) {
-	_ = s.cfg.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no events
+	circlestate.Inspect(s.cfg.ViewCircleState, func(v circlestate.View) {
 		for _, e := range v.Events(circlestate.MaxEvents) {
 			files, _ := e.AsFileEvent()
 			at := time.UnixMilli(e.Time)
@@ -231,7 +227,6 @@ func (s *Service) ForeignRewinds(user ident.AccountID) (list []ForeignRewind) {
 				list = append(list, ForeignRewind{at, findSharedSpace(v, user, kept), files})
 			}
 		}
-		return nil
 	})
 	return list
 }

@@ -32,12 +32,8 @@ func (m Mode) opKind() catalog.OpKind {
 
 // ProtectsRecentContent reports whether the circle has the format level that [KeepProtected] needs
 // to hide trash items, and that is needed to erase old versions.
-func (p Purger) ProtectsRecentContent() (ok bool) {
-	_ = p.CircleState.ViewCircleState(func(v circlestate.View) error { // without a circle, nothing is supported
-		ok = v.FormatLevel() >= catalog.RetentionMinFormatLevel
-		return nil
-	})
-	return ok
+func (p Purger) ProtectsRecentContent() bool {
+	return circlestate.ReadFormatLevel(p.CircleState) >= catalog.RetentionMinFormatLevel
 }
 
 // Discard deletes one item from the trash of the named space for an app, or all items if node is

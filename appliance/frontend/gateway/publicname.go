@@ -11,6 +11,7 @@ import (
 	"redhen/appliance/account/vault"
 	"redhen/appliance/public/certs"
 	"redhen/appliance/public/domain"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // maintainPublicName requests certificates for the circle's public domain name, and rotates the
@@ -156,7 +157,11 @@ func (g *Gateway) secretsRotatedSince(rev uint64) (bool, error) {
 // a box that knew them was stolen or has split from the circle. A rotation counts as due until it
 // is known to have happened.
 func (g *Gateway) IsSecretRotationDue() bool {
-	theftRev := g.cfg.Circle.Roster().LastLockoutRev()
+	members, err := circlestate.ReadChecked(g.cfg.Node, circlestate.View.Roster)
+	if err != nil {
+		return true
+	}
+	theftRev := members.LastLockoutRev()
 	if theftRev == 0 {
 		return false
 	}

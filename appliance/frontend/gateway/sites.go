@@ -78,7 +78,7 @@ func (g *Gateway) routeSiteName(name string, reachable []ident.BoxID) ingress.Ro
 // siteHoldersAndHiders returns those of the given boxes that hold a replica of the site, and those
 // whose keepers have hidden the site.
 func (g *Gateway) siteHoldersAndHiders(s Site, boxes []ident.BoxID) (holders, hiders []ident.BoxID) {
-	_ = g.cfg.Node.ViewCircleState(func(v circlestate.View) error { // on error, all boxes rank equally
+	circlestate.Inspect(g.cfg.Node, func(v circlestate.View) { // on error, all boxes rank equally
 		p, _ := v.Placement(s.ID)
 		for _, b := range boxes {
 			if slices.ContainsFunc(p.Replicas, func(r placement.Replica) bool { return r.Box == b }) {
@@ -88,7 +88,6 @@ func (g *Gateway) siteHoldersAndHiders(s Site, boxes []ident.BoxID) (holders, hi
 				hiders = append(hiders, b)
 			}
 		}
-		return nil
 	})
 	return holders, hiders
 }

@@ -19,13 +19,12 @@ type joinTimes struct {
 // newJoinTimes returns a joinTimes in which the current members have no time.
 func newJoinTimes(node RaftNode) *joinTimes {
 	j := &joinTimes{byBox: map[ident.BoxID]time.Time{}}
-	_ = node.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no members
+	circlestate.Inspect(node, func(v circlestate.View) {
 		if r := v.Roster(); r != nil {
 			for _, b := range r.ActiveBoxes() {
 				j.byBox[b.ID] = time.Time{}
 			}
 		}
-		return nil
 	})
 	return j
 }

@@ -104,9 +104,8 @@ func (m *Monitor) isReportCacheCurrent(ctx context.Context, maxAge time.Duration
 // this box, the backups, or the set of users whose files other boxes refuse to store changes. Such
 // a change invalidates the cached report.
 func (m *Monitor) circleFingerprint() (sum string) {
-	_ = m.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // ignore the error: if the box is in no circle, collectFacts reports that
+	circlestate.Inspect(m.cfg.RaftNode, func(v circlestate.View) {
 		sum = fmt.Sprint(v.Roster().ChangeCount(), v.BoxSettings(m.cfg.Box), storageRefusalsFingerprint(v))
-		return nil
 	})
 	if m.cfg.AddFacts != nil {
 		var f rules.Facts

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
@@ -47,9 +48,6 @@ func describeDamagedJournals(tr *i18n.Translator, quarantined []raftnode.Quarant
 	return text + describeLostWrites(tr, quarantined, isOwn) + " " + tr.Translate("unsent.lost")
 }
 
-// maxListedLostWrites is the maximum number of lost changes that a message names.
-const maxListedLostWrites = 20
-
 // describeLostWrites returns text that says how many changes are known to be lost from damaged
 // journals (on-disk queues of uncommitted writes). It names the changed files only for the spaces
 // for which isOwn returns true.
@@ -67,7 +65,7 @@ func describeLostWrites(tr *i18n.Translator, quarantined []raftnode.QuarantinedJ
 	text := " " + tr.Translate("unsent.count", "n", n)
 	slices.Sort(names)
 	if names = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "" }); len(names) > 0 {
-		text += " " + describePaths(tr, names)
+		text += " " + status.DescribePaths(tr, names)
 	}
 	return text
 }
@@ -89,13 +87,7 @@ func describeCatalogLoss(tr *i18n.Translator, records []raftnode.QuarantinedJour
 	}
 	text := tr.Translate("loss.text")
 	if len(names) > 0 {
-		text += " " + describePaths(tr, names)
+		text += " " + status.DescribePaths(tr, names)
 	}
 	return text
-}
-
-// describePaths returns a sentence that names the first few paths and counts the rest.
-func describePaths(tr *i18n.Translator, paths []string) string {
-	shown := min(len(paths), maxListedLostWrites)
-	return tr.Translate("unsent.names", "names", tr.FormatFileNames(paths[:shown], len(paths)-shown))
 }

@@ -62,7 +62,7 @@ func (r Report) SummaryFor(tr *i18n.Translator, login string, keeper bool) Summa
 	own.ReaderIsKeeper = keeper
 	c := own.withContribution(elsewhere).Summarize(tr, tr.Translate("calm.mine"))
 	if lost := append(r.LostFilePaths(login), elsewhere.LostPaths...); len(lost) > 0 {
-		c.Note = describePaths(tr, lost)
+		c.Note = DescribePaths(tr, lost)
 	} else if shown := min(len(own.UnreplicatedNames), maxUnreplicatedNames); shown > 0 && !own.SingleHouse {
 		names := tr.FormatFileNames(own.UnreplicatedNames[:shown], len(own.UnreplicatedNames)-shown)
 		c.Note = strings.TrimSpace(c.Note + " " + tr.Translate("calm.unsent.names", "names", names))
@@ -165,4 +165,13 @@ func (s Summary) isWorseThan(b Summary) bool {
 func (r Report) splitOffSummary(tr *i18n.Translator, name string) (Summary, bool) {
 	s, _ := r.SpaceByName(name)
 	return Summary{Safety: LevelUncertain, Text: tr.Translate("behind.calm", "houses", tr.JoinList(s.OtherSideHouses))}, len(s.OtherSideHouses) > 0
+}
+
+// maxListedLostWrites is the maximum number of lost changes that a message names.
+const maxListedLostWrites = 20
+
+// DescribePaths returns a sentence that names the first few paths and counts the rest.
+func DescribePaths(tr *i18n.Translator, paths []string) string {
+	shown := min(len(paths), maxListedLostWrites)
+	return tr.Translate("unsent.names", "names", tr.FormatFileNames(paths[:shown], len(paths)-shown))
 }

@@ -25,10 +25,9 @@ const maxQueuedEvents = 32
 func (m *Manager) queueEvent(eventType string, by ident.AccountID, id ident.BoxID) {
 	box, house := m.readCircle().boxAndHouse(id)
 	e := circlestate.Event{Type: eventType, Attrs: map[string]string{"box": box.Name, "house": house.Name}}
-	_ = m.cfg.Node.ViewCircleState(func(v circlestate.View) error { // the event is worth logging without a name
+	circlestate.Inspect(m.cfg.Node, func(v circlestate.View) { // the event is worth logging without a name
 		keeper, _ := v.Account(by)
 		e.Attrs["keeper"] = keeper.LoginName
-		return nil
 	})
 	command := circlestate.Command{LogEvent: &e}
 	rand.Read(command.ID[:]) // a retry with this ID has no second effect

@@ -111,10 +111,9 @@ func newRestoreToken() string { return strings.ToLower(rand.Text()[:10]) }
 // boxes of the circle return the same one.
 func (d *Detector) RestoreToken(ctx context.Context) (token string) {
 	if token = d.detectRestore(ctx); token == "" {
-		_ = d.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // the error is ignored: a box outside a circle has no restore token
+		circlestate.Inspect(d.cfg.RaftNode, func(v circlestate.View) {
 			value, _ := v.SealedValue(restoreTokenStateKey)
 			token = string(value.Value)
-			return nil
 		})
 	}
 	return token
@@ -157,10 +156,10 @@ func (d *Detector) Run(ctx context.Context) error {
 // circle state yet, or "" if there is none.
 func (d *Detector) detectRestore(ctx context.Context) (pending string) {
 	st, err := d.cfg.RaftNode.Status(ctx)
-	soleVoter := d.isSoleVoter()
+	soleVoter, viewErr := d.isSoleVoter()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err != nil {
+	if err != nil || viewErr != nil { // the signs of a restore are kept for the next check
 		return d.lastRun.PendingRestoreToken
 	}
 	damage, salvages := summarizeDataLoss(st)
@@ -194,15 +193,16 @@ func summarizeDataLoss(st raftnode.Status) (damage string, salvages int) {
 
 // isSoleVoter reports whether this box is the only Raft voter of some shard. No other box could
 // bring such a shard up to date after a restore from an old copy.
-func (d *Detector) isSoleVoter() (soleVoter bool) {
-	_ = d.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // the error is ignored: a box outside a circle has no shards
+func (d *Detector) isSoleVoter() (bool, error) {
+	return circlestate.ReadChecked(d.cfg.RaftNode, func(v circlestate.View) bool {
 		for _, p := range v.Placements() {
 			voters := slices.DeleteFunc(p.Replicas, func(r placement.Replica) bool { return r.Role != placement.Voter })
-			soleVoter = soleVoter || len(voters) == 1 && voters[0].Box == d.cfg.Box
+			if len(voters) == 1 && voters[0].Box == d.cfg.Box {
+				return true
+			}
 		}
-		return nil
+		return false
 	})
-	return soleVoter
 }
 
 // commitPendingToken checks whether this box was restored from an old copy. If a restore has not

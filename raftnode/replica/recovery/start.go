@@ -117,9 +117,8 @@ func (b startup) openMissingCircleReplica() error {
 func (b startup) openMissingSpaceReplicas() error {
 	for _, shard := range b.RaftLog.Shards() {
 		var p circlestate.Placement
-		_ = b.CircleInfo.ViewCircleState(func(v circlestate.View) error { // an error means that the box has no circle, so no replica is assigned to it
+		circlestate.Inspect(b.CircleInfo, func(v circlestate.View) {
 			p, _ = v.Placement(shard)
-			return nil
 		})
 		id := p.ReplicaIDOnBox(b.Folder.Box)
 		last, _ := b.RaftLog.ShardStorage(shard).LastIndex()

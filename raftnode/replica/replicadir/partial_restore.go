@@ -69,7 +69,12 @@ func (p *partialRestore) repair(tx kv.Writer) error {
 		return err
 	}
 	if r.Shard != ident.CircleShard {
-		m.Era = cmp.Or(m.Era, r.folder.placementEra(r.Shard))
+		if m.Era == 0 {
+			m.Era, err = r.folder.placementEra(r.Shard)
+			if err != nil {
+				return err
+			}
+		}
 		p.lostItems = catalog.Repair(tx, catalog.WriteID{Box: r.folder.Box, Incarnation: entry.NewIncarnation(m.Era)}, max(r.folder.Now().UnixMilli(), 0))
 	} else if p.lostItems, err = r.folder.Applier.CircleStateMachine.Repair(tx, max(p.salvagedPosition.Index, 1), r.folder.Box, nil); err != nil {
 		return err
@@ -186,12 +191,16 @@ func (r *replicaOpener) useSalvagedState(state *kv.Store, readable bool) error {
 }
 
 // placementEra returns the era number that the circle state records for a shard. The number
-// increases each time the shard continues without its lost voters.
-func (f *Folder) placementEra(shard ident.ShardID) (era uint64) {
-	_ = f.CircleInfo.ViewCircleState(func(v circlestate.View) error { // without a circle, the era is 0
+// increases each time the shard continues without its lost voters. It fails while the circle state
+// is being reopened, so that the repair is tried again and does not store era 0. A corrupt circle
+// state yields 0, because the files of the space must stay readable without it.
+func (f *Folder) placementEra(shard ident.ShardID) (uint64, error) {
+	era, err := circlestate.ReadChecked(f.CircleInfo, func(v circlestate.View) uint64 {
 		p, _ := v.Placement(shard)
-		era = p.Era
-		return nil
+		return p.Era
 	})
-	return era
+	if errors.Is(err, kv.ErrClosed) {
+		return 0, err
+	}
+	return era, nil
 }

@@ -103,12 +103,11 @@ type EventSource struct {
 func (albums Albums) EventSource(id ident.ShardID) EventSource {
 	sp := circlestate.Space{ID: id}
 	var readers readerSet
-	_ = albums.CircleState.ViewCircleState(func(v circlestate.View) error { // the reads of an unknown space fail later
+	circlestate.Inspect(albums.CircleState, func(v circlestate.View) { // the reads of an unknown space fail later
 		readers = readReaderSet(v, id, time.Now())
 		if share, ok := v.FolderShare(id); ok {
 			sp = share
 		}
-		return nil
 	})
 	cfg := albums.fullViewConfig(sp, "")
 	changes, _ := cfg.Store.(ChangeLister)

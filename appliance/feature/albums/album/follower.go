@@ -92,7 +92,7 @@ func (f Follower) Run(ctx context.Context) error {
 // below [FollowMinFormatLevel].
 func (f Follower) localOwners() map[ident.AccountID]circlestate.Space {
 	owners := map[ident.AccountID]circlestate.Space{}
-	_ = f.Albums.CircleState.ViewCircleState(func(v circlestate.View) error { // a box without a circle follows nothing
+	circlestate.Inspect(f.Albums.CircleState, func(v circlestate.View) {
 		for _, acc := range v.Accounts() {
 			placement, _ := v.Placement(acc.PersonalSpace)
 			for _, r := range placement.Replicas {
@@ -101,7 +101,6 @@ func (f Follower) localOwners() map[ident.AccountID]circlestate.Space {
 				}
 			}
 		}
-		return nil
 	})
 	return owners
 }

@@ -108,9 +108,8 @@ func New(cfg Config) *Service {
 func (s *Service) Register(kind Kind, d Driver) { s.drivers[kind] = d }
 
 // roster returns the circle's roster, or nil if the box is in no circle.
-func (s *Service) roster() (r *roster.State) {
-	_ = s.cfg.Node.ViewCircleState(func(v circlestate.View) error { r = v.Roster(); return nil })
-	return r
+func (s *Service) roster() *roster.State {
+	return circlestate.ReadRoster(s.cfg.Node)
 }
 
 func (s *Service) isActive(id ident.BoxID) bool {
@@ -123,10 +122,9 @@ func (s *Service) isActive(id ident.BoxID) bool {
 func (s *Service) audit(eventType string, by ident.AccountID, target string) {
 	box, _ := s.roster().Box(s.cfg.Box)
 	e := circlestate.Event{Type: eventType, Attrs: map[string]string{"box": box.Name, "backup": target}}
-	_ = s.cfg.Node.ViewCircleState(func(v circlestate.View) error { // the event is worth logging without a name
+	circlestate.Inspect(s.cfg.Node, func(v circlestate.View) { // the event is worth logging without a name
 		keeper, _ := v.Account(by)
 		e.Attrs["keeper"] = keeper.LoginName
-		return nil
 	})
 	s.cfg.Logger.Info("keeper changed or revealed a backup setting", "event", eventType, "account", by)
 	command := circlestate.Command{LogEvent: &e}

@@ -41,13 +41,6 @@ type LostFile struct {
 }
 
 // sharesFindings reports whether the circle has reached [findingsLevel].
-func (s *Service) sharesFindings() bool { return s.hasReachedLevel(findingsLevel) }
-
-// hasReachedLevel reports whether the circle has at least the given format level.
-func (s *Service) hasReachedLevel(level uint64) (hasReached bool) {
-	_ = s.cfg.Node.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no level
-		hasReached = v.FormatLevel() >= level
-		return nil
-	})
-	return hasReached
+func (s *Service) sharesFindings() bool {
+	return circlestate.ReadFormatLevel(s.cfg.Node) >= findingsLevel
 }

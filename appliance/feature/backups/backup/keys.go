@@ -10,6 +10,7 @@ import (
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // keysVaultName names the keys. They outlast the last target, so that it can be added again.
@@ -72,7 +73,11 @@ func (s *Service) addKey(ctx context.Context, old keyRecord, state status.Backup
 	if state == status.BackupCodeReplaced {
 		others = s.keepersExcept(by)
 	}
-	if s.hasReachedLevel(voidSheetsLevel) {
+	level, err := circlestate.ReadChecked(s.cfg.Node, circlestate.View.FormatLevel)
+	if err != nil {
+		return old, err
+	}
+	if level >= voidSheetsLevel {
 		next.VoidSheets = others
 	}
 	// A key that a stolen box could decrypt must be replaced again.

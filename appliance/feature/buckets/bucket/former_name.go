@@ -8,10 +8,9 @@ import (
 // currentName returns the name of the bucket that a user's key means by name. The key is valid only
 // for the bucket scope, unless that is zero.
 func (b Buckets) currentName(user ident.AccountID, scope ident.ShardID, name string) string {
-	_ = b.node.ViewCircleState(func(v circlestate.View) error { // the caller's own lookup reports the error
+	circlestate.Inspect(b.node, func(v circlestate.View) { // the caller's own lookup reports the error
 		holder, _ := v.SpaceByName(name)
 		name = resolveFormerName(Key{Account: user, Bucket: scope}, name, holder, v.Spaces)
-		return nil
 	})
 	return name
 }

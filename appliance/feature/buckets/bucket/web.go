@@ -30,11 +30,10 @@ var CORSMethods = []string{"GET", "HEAD", "PUT", "POST", "DELETE"}
 
 // Local returns the named bucket as this box knows it, or the zero value if it is missing or deleted.
 func (b Buckets) Local(name string) (found Bucket) {
-	_ = b.node.ViewCircleState(func(v circlestate.View) error { // without a circle, there are no buckets
+	circlestate.Inspect(b.node, func(v circlestate.View) {
 		if sp, _ := v.SpaceByName(name); sp.Bucket != nil && sp.DeletedAt == 0 {
 			found = fromRecord(sp)
 		}
-		return nil
 	})
 	return found
 }

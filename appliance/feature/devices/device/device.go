@@ -64,7 +64,7 @@ type Space interface {
 type Config struct {
 	Box             ident.BoxID
 	Vault           Vault
-	ViewCircleState func(func(circlestate.View) error) error
+	ViewCircleState circlestate.ViewerFunc
 	OpenSpace       func(ident.ShardID) Space
 	// OpenFiles opens an account's view of the named space.
 	OpenFiles   func(ctx context.Context, account ident.AccountID, name string) (*space.FS, error)
@@ -177,12 +177,10 @@ func (t *Tracker) isConnected(id ident.AccountID, device string) bool {
 	return err != nil || !acc.IsRemoved && (hasDevice(acc, device) || device == FormerDevices(id))
 }
 
-func (t *Tracker) accounts() (list []circlestate.Account) {
-	_ = t.cfg.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no accounts
-		list = slices.DeleteFunc(v.Accounts(), func(a circlestate.Account) bool { return a.IsRemoved })
-		return nil
+func (t *Tracker) accounts() []circlestate.Account {
+	return circlestate.Read(t.cfg.ViewCircleState, func(v circlestate.View) []circlestate.Account {
+		return slices.DeleteFunc(v.Accounts(), func(a circlestate.Account) bool { return a.IsRemoved })
 	})
-	return list
 }
 
 // Run saves the changes until ctx is done. It always returns nil.

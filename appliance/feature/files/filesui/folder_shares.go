@@ -106,10 +106,9 @@ func (p *Pages) RedirectToOwnFolder(q *page.Request, a album.Album, route, insid
 func (p pathRequest) storageSpaceName() string {
 	name := p.spaceName
 	if p.album != nil && p.album.Share != nil {
-		_ = p.cfg.Albums.CircleState.ViewCircleState(func(v circlestate.View) error { // on error, the page says that the state of the backup is unknown
+		circlestate.Inspect(p.cfg.Albums.CircleState, func(v circlestate.View) { // on error, the page says that the state of the backup is unknown
 			sp, _ := v.Space(p.album.StorageID())
 			name = sp.Name
-			return nil
 		})
 	}
 	return name

@@ -72,9 +72,8 @@ func decodeLogin(text string) (l login, ok bool) {
 
 func (p *Provider) accessHistories(s service.Service) (audience circlestate.ChangeHistory, lastRemoval uint64) {
 	audience = circlestate.ChangeHistory{0}
-	_ = p.cfg.ViewCircleState(func(v circlestate.View) error { // on error, no token matches
+	circlestate.Inspect(p.cfg.ViewCircleState, func(v circlestate.View) { // on error, no token matches
 		audience, lastRemoval = v.AccessHistories(s.ID)
-		return nil
 	})
 	return audience, lastRemoval
 }

@@ -62,7 +62,7 @@ type Config struct {
 	Revocations     *revocation.Store
 	Emails          *email.Addresses
 	Vault           *vault.Vault
-	ViewCircleState func(func(circlestate.View) error) error
+	ViewCircleState circlestate.ViewerFunc
 	// PresetRedirectURIs, if set, returns redirect URIs that a service need not register.
 	PresetRedirectURIs func(service.Service) []string
 	// IsLeader reports whether this box leads the circle shard.
@@ -123,12 +123,8 @@ func WithPreflight(next http.Handler) http.Handler {
 }
 
 // hasLevel4 reports whether all boxes know refresh tokens, public clients, logout and revocation.
-func (p *Provider) hasLevel4() (ok bool) {
-	_ = p.cfg.ViewCircleState(func(v circlestate.View) error { // without a circle there are no logins
-		ok = v.FormatLevel() >= circlestate.LoginOptionsMinFormatLevel
-		return nil
-	})
-	return ok
+func (p *Provider) hasLevel4() bool {
+	return circlestate.ReadFormatLevel(p.cfg.ViewCircleState) >= circlestate.LoginOptionsMinFormatLevel
 }
 
 // IsAvailable reports whether the provider answers a request. That needs HTTPS and a public name.

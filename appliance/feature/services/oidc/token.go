@@ -88,9 +88,8 @@ func mergeBasicAuth(r *http.Request, params url.Values) error {
 }
 
 func (p *Provider) isPeer(box ident.BoxID) (isActive bool) {
-	_ = p.cfg.ViewCircleState(func(v circlestate.View) error { // without a circle there are no peers
+	circlestate.Inspect(p.cfg.ViewCircleState, func(v circlestate.View) {
 		isActive = v.Roster().IsActive(box)
-		return nil
 	})
 	return isActive && box != p.cfg.Box
 }
@@ -136,7 +135,11 @@ func (p *Provider) redeem(ctx context.Context, w http.ResponseWriter, client ser
 		return err
 	}
 	l := login{AuthTime: uint32(max(g.authTime.Unix(), 0)), Scopes: g.scopes}
-	if p.hasLevel4() {
+	level, err := circlestate.ReadChecked(p.cfg.ViewCircleState, circlestate.View.FormatLevel)
+	if err != nil {
+		return err // a login without an ID could not be revoked
+	}
+	if level >= circlestate.LoginOptionsMinFormatLevel {
 		l.ID = newLoginID()
 	}
 	return p.writeTokens(ctx, w, client, user, l, l.Scopes, g.nonce)

@@ -33,7 +33,7 @@ const (
 type Config struct {
 	Services        service.Registry
 	Host            *hosting.Host
-	ViewCircleState func(func(circlestate.View) error) error
+	ViewCircleState circlestate.ViewerFunc
 	Space           func(ident.ShardID) *raftnode.Space
 	// Issuer returns the address of the circle's login, and Origin that of a service. Both are empty if
 	// the circle has no public name.
@@ -98,12 +98,11 @@ func (m *Manager) logEvent(ctx context.Context, kind string, user ident.AccountI
 
 func (m *Manager) loginNames(users ...ident.AccountID) []string {
 	names := make([]string, len(users))
-	_ = m.cfg.ViewCircleState(func(v circlestate.View) error { // the caller has just read the same state
+	circlestate.Inspect(m.cfg.ViewCircleState, func(v circlestate.View) {
 		for i, id := range users {
 			user, _ := v.Account(id)
 			names[i] = user.LoginName
 		}
-		return nil
 	})
 	return names
 }

@@ -31,7 +31,7 @@ type place struct {
 }
 
 func (m *Manager) places() (list []place) {
-	_ = m.cfg.ViewCircleState(func(v circlestate.View) error { // the caller has just read the same state
+	circlestate.Inspect(m.cfg.ViewCircleState, func(v circlestate.View) {
 		boxCounts := map[string]int{}
 		for _, box := range v.Roster().ActiveBoxes() {
 			house, _ := v.Roster().House(box.House)
@@ -43,7 +43,6 @@ func (m *Manager) places() (list []place) {
 				list[i].label += " (" + p.box + ")"
 			}
 		}
-		return nil
 	})
 	return list
 }

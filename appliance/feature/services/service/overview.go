@@ -108,12 +108,10 @@ func (c Console) Overviews(ctx context.Context, user ident.AccountID) ([]Overvie
 	return list, group.Wait()
 }
 
-func (c Console) isKeeper(user ident.AccountID) (is bool) {
-	_ = c.sites.CircleState.ViewCircleState(func(v circlestate.View) error { // on error, the user is no keeper
-		is = slices.ContainsFunc(v.Roster().ActiveBoxes(), func(b roster.Box) bool { return b.KeeperID == user })
-		return nil
+func (c Console) isKeeper(user ident.AccountID) bool {
+	return circlestate.Read(c.sites.CircleState, func(v circlestate.View) bool { // on error, the user is no keeper
+		return slices.ContainsFunc(v.Roster().ActiveBoxes(), func(b roster.Box) bool { return b.KeeperID == user })
 	})
-	return is
 }
 
 // Overview describes one service in the language of ctx.

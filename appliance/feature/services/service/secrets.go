@@ -218,11 +218,10 @@ func (r Registry) RenewClientSecrets(ctx context.Context, isLeader func(context.
 }
 
 func (r Registry) withEndedClientSecret() (spaces []circlestate.Space) {
-	_ = r.sites.CircleState.ViewCircleState(func(v circlestate.View) error { // without a circle there are no services
+	circlestate.Inspect(r.sites.CircleState, func(v circlestate.View) {
 		if len(v.SealedValueNames("value/"+secretsPrefix)) > 0 { // most circles need not decode their spaces
 			spaces = v.Spaces()
 		}
-		return nil
 	})
 	return slices.DeleteFunc(spaces, func(sp circlestate.Space) bool {
 		secrets, err := r.readSecrets(sp.ID, sp.Program())

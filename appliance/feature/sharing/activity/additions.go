@@ -53,12 +53,11 @@ func (s *Service) otherAlbums(src feedSources) (ids []ident.ShardID) {
 	if len(ids) == 0 {
 		return nil
 	}
-	_ = s.cfg.Albums.CircleState.ViewCircleState(func(v circlestate.View) error { // the caller has just read the circle state
+	circlestate.Inspect(s.cfg.Albums.CircleState, func(v circlestate.View) {
 		ids = slices.DeleteFunc(ids, func(id ident.ShardID) bool {
 			sp, exists := v.Space(id)
 			return !exists || sp.DeletedAt != 0
 		})
-		return nil
 	})
 	return ids
 }

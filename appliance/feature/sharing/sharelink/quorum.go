@@ -169,11 +169,10 @@ func (m *Manager) Run(ctx context.Context) error {
 // hasActiveLinks reports whether the circle has a link that has not expired.
 func (m *Manager) hasActiveLinks() (has bool) {
 	now := m.cfg.CircleState.AgreedTime().UnixMilli()
-	_ = m.cfg.CircleState.ViewCircleState(func(v circlestate.View) error { // without a circle there are no links
+	circlestate.Inspect(m.cfg.CircleState, func(v circlestate.View) {
 		has = v.FormatLevel() >= MinFormatLevel && slices.ContainsFunc(v.Spaces(), func(sp circlestate.Space) bool {
 			return slices.ContainsFunc(v.ShareLinks(sp.ID), func(k circlestate.ShareLink) bool { return !k.IsExpired(now) })
 		})
-		return nil
 	})
 	return has
 }

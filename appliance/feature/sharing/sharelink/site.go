@@ -25,10 +25,9 @@ func (m *Manager) KeyOpensSite(ctx context.Context, text string, site ident.Shar
 		return false
 	}
 	opens := func() (ok bool) {
-		_ = m.cfg.CircleState.ViewCircleState(func(v circlestate.View) error { // if the circle state cannot be read, no link opens
+		circlestate.Inspect(m.cfg.CircleState, func(v circlestate.View) { // if the circle state cannot be read, no link opens
 			record, open := v.UsableShareLink(key.hash(), m.cfg.CircleState.AgreedTime().UnixMilli())
 			ok = open && record.Space == site
-			return nil
 		})
 		return ok && !m.revocationQueue.contains(key.hash())
 	}

@@ -211,13 +211,11 @@ func (sr *siteRequest) homeURL() string {
 }
 
 // visitorDisplayName returns the visitor's display name.
-func (sr *siteRequest) visitorDisplayName() (name string) {
-	_ = sr.cfg.Sites.CircleState.ViewCircleState(func(v circlestate.View) error { // the circle state was readable a moment ago; on error the name stays empty
+func (sr *siteRequest) visitorDisplayName() string {
+	return circlestate.Read(sr.cfg.Sites.CircleState, func(v circlestate.View) string {
 		user, _ := v.Account(sr.userSession.Account)
-		name = account.FullName(user)
-		return nil
+		return account.FullName(user)
 	})
-	return name
 }
 
 // isGetOrHead reports whether the request is a GET or HEAD request.

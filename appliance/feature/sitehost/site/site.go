@@ -159,9 +159,8 @@ func (s Sites) ByDomain(domain string) (Site, error) {
 
 // IsDomainClaimed reports whether a domain belongs to a site, including a soft-deleted site.
 func (s Sites) IsDomainClaimed(domain string) (claimed bool) {
-	_ = s.CircleState.ViewCircleState(func(v circlestate.View) error { // without a circle there are no sites
+	circlestate.Inspect(s.CircleState, func(v circlestate.View) {
 		_, claimed = v.SiteByDomain(domain)
-		return nil
 	})
 	return claimed
 }

@@ -64,13 +64,12 @@ func (a Authenticator) Authenticate(ctx context.Context, name, password string) 
 // last writes.
 func (a Authenticator) dataLossFingerprint(ctx context.Context, who ident.AccountID) (text string) {
 	var resets, eras uint64
-	_ = a.Node.ViewCircleState(func(v circlestate.View) error { // ignore the error: without the circle state, the client gets no directory listing anyway
+	circlestate.Inspect(a.Node, func(v circlestate.View) {
 		for _, s := range v.MountedSpaces(who) {
 			if p, _ := v.Placement(s.ID); s.Site == nil && s.Bucket == nil { // skip websites and buckets, which Nextcloud apps do not see
 				resets, eras = resets+p.LastResetEra, eras+uint64(p.EraFirstReplica)
 			}
 		}
-		return nil
 	})
 	if resets != 0 {
 		text += fmt.Sprint("-anew", resets)

@@ -125,12 +125,10 @@ func (m *Mailer) Status(user ident.AccountID) (Status, error) {
 	}, errors.Join(errSub, errSent, errServer, errContact)
 }
 
-func (m *Mailer) needsSoftwareUpdate() (needs bool) {
-	_ = m.cfg.CircleState.ViewCircleState(func(v circlestate.View) error { // the error is ignored: without the circle state, the caller's access to the vault fails as well
-		needs = v.FormatLevel() < MinFormatLevel
-		return nil
+func (m *Mailer) needsSoftwareUpdate() bool {
+	return circlestate.Read(m.cfg.CircleState, func(v circlestate.View) bool {
+		return v.FormatLevel() < MinFormatLevel
 	})
-	return needs
 }
 
 // Subscribe turns the daily email on, or changes its address. The email follows the time zone of

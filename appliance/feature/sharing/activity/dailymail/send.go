@@ -37,11 +37,10 @@ func (m *Mailer) Run(ctx context.Context) error {
 	for sleep.For(ctx, pollInterval) == nil {
 		var circleName string
 		var accounts []circlestate.Account
-		_ = m.cfg.CircleState.ViewCircleState(func(v circlestate.View) error { // without a circle there are no users
+		circlestate.Inspect(m.cfg.CircleState, func(v circlestate.View) {
 			if r := v.Roster(); r != nil {
 				circleName, accounts = r.Name(), v.Accounts()
 			}
-			return nil
 		})
 		for _, acc := range accounts {
 			if err := m.sendIfDue(ctx, circleName, acc.ID); err != nil && ctx.Err() == nil {
