@@ -53,10 +53,9 @@ func newFeatures(c *core.Core, options Options) []core.Module {
 	album := albums.New(c)
 	library := photos.NewLibrary(c, album)
 	file := files.New(c, album, library)
-	pendingCalendars := calendars.New(c, file)
 	photo := photos.New(c, library, album, file)
-	share := sharing.New(c, album, photo, pendingCalendars.Organizer)
-	app := apps.New(c, album, share, pendingCalendars.Organizer)
+	share := sharing.New(c, album, photo)
+	app := apps.New(c, album, share)
 	host := sitehost.New(c, share)
 	bucket := buckets.New(c, file)
 	gift := gifts.New(c)
@@ -79,7 +78,7 @@ func newFeatures(c *core.Core, options Options) []core.Module {
 		handovers.New(c),
 		imports.New(c, file),
 		share,
-		pendingCalendars,
+		calendars.New(c, file, share, app),
 		app,
 		host,
 		websites.New(c, host, file, photo),

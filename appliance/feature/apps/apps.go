@@ -9,7 +9,6 @@ import (
 	"redhen/appliance/feature/albums"
 	"redhen/appliance/feature/apps/nextcloud"
 	"redhen/appliance/feature/apps/nextcloud/backend"
-	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/feature/sharing"
 	"redhen/raftnode/fsm/catalog"
 )
@@ -24,7 +23,7 @@ type Module struct {
 }
 
 // New returns the feature.
-func New(c *core.Core, shares *albums.Module, links *sharing.Module, pendingOrganizer *organizer.Organizer) *Module {
+func New(c *core.Core, shares *albums.Module, links *sharing.Module) *Module {
 	trash := c.Spaces.TrashPurger(c.LocalTime)
 	frontend := nextcloud.New(nextcloud.Config{
 		Authenticator: backend.Authenticator{
@@ -44,7 +43,6 @@ func New(c *core.Core, shares *albums.Module, links *sharing.Module, pendingOrga
 		},
 		UploadManager:      c.UserUploads,
 		ThumbnailGenerator: c.Thumbnails,
-		Organizer:          pendingOrganizer,
 		LanguagePrefs:      c.Languages,
 		Now:                c.LocalTime,
 		Logger:             c.Log,

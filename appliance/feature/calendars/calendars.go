@@ -6,10 +6,12 @@ import (
 	"strings"
 
 	"redhen/appliance/core"
+	"redhen/appliance/feature/apps"
+	"redhen/appliance/feature/calendars/caldav"
+	"redhen/appliance/feature/calendars/calendarui"
 	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/feature/files"
-	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/dav"
+	"redhen/appliance/feature/sharing"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -20,15 +22,20 @@ type Module struct {
 	Organizer *organizer.Organizer
 }
 
-// New returns the feature.
-func New(c *core.Core, file *files.Module) *Module {
+// New returns the feature. It adds calendars and address books to the features that it is given.
+func New(c *core.Core, file *files.Module, share *sharing.Module, app *apps.Module) *Module {
 	o := organizer.New()
 	o.TempDir = c.DataDir
 	o.Circle = organizerCircle{c.Spaces, c.Node}
 	o.OnEditConflict = func(ctx context.Context, who ident.AccountID, title string) { logEditConflict(ctx, c, who, title) }
 	m := &Module{Organizer: o, Feature: core.Feature{Name: "calendars"}}
-	m.Protocol.WebDAV.Guard = func(own *space.FS) dav.FileGuard { return o.FileGuard(own) }
+	server := caldav.NewHandler(o)
+	app.Frontend.ServeCalendars(server)
+	m.Protocol.WebDAV.Guard = server.FileGuard
+	pages := &calendarui.Pages{SpaceOpener: c.Spaces, Organizer: o, LinkManager: share.Links, WorkingPublicDomain: c.WorkingDomain}
+	m.Pages = core.PagesOf(pages)
 	addToFiles(file, o)
+	m.addToSharing(share, pages)
 	return m
 }
 

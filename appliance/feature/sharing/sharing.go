@@ -9,8 +9,6 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/core"
 	"redhen/appliance/feature/albums"
-	"redhen/appliance/feature/calendars/calendarui"
-	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/feature/photos"
 	"redhen/appliance/feature/sharing/activity"
 	"redhen/appliance/feature/sharing/activity/dailymail"
@@ -27,10 +25,13 @@ type Module struct {
 	core.Feature
 	Activity *activity.Service
 	Links    *sharelink.Manager // nil if HTTP is disabled or the box has lost its key
+
+	overviewPages *sharedui.Pages // nil if HTTP is disabled
+	guestPages    *guestui.Pages  // nil whenever Links is
 }
 
 // New returns the feature. A box without its key offers no links and no email.
-func New(c *core.Core, shares *albums.Module, gallery *photos.Module, pendingOrganizer *organizer.Organizer) *Module {
+func New(c *core.Core, shares *albums.Module, gallery *photos.Module) *Module {
 	m := &Module{Feature: core.Feature{Name: "sharing"}}
 	m.Activity = activity.New(activity.Config{
 		Albums:        shares.Albums,
@@ -38,7 +39,6 @@ func New(c *core.Core, shares *albums.Module, gallery *photos.Module, pendingOrg
 		LocalSpaces:   c.Spaces.SpaceLocator().LocalSpaces,
 		CircleChanged: c.Node.CircleChanged,
 		Now:           time.Now,
-		Organizer:     pendingOrganizer,
 	})
 	mailer := newDailyMail(c, m.Activity)
 	m.Workers = []core.Worker{
@@ -49,8 +49,8 @@ func New(c *core.Core, shares *albums.Module, gallery *photos.Module, pendingOrg
 		return m
 	}
 	albumPages := albumsui.New(gallery.PhotoPages, time.Now)
-	calendars := &calendarui.Pages{SpaceOpener: c.Spaces, Organizer: pendingOrganizer, WorkingPublicDomain: c.WorkingDomain}
-	overview := &sharedui.Pages{Activity: m.Activity, AlbumPages: albumPages, CalendarPages: calendars, PhotoPages: gallery.PhotoPages}
+	overview := &sharedui.Pages{Activity: m.Activity, AlbumPages: albumPages, PhotoPages: gallery.PhotoPages}
+	m.overviewPages = overview
 	if !c.IsKeyless {
 		m.Links = newLinkManager(c)
 		links := &linksui.Pages{
@@ -58,16 +58,15 @@ func New(c *core.Core, shares *albums.Module, gallery *photos.Module, pendingOrg
 			Albums:              shares.Albums,
 			OutdatedBoxes:       gallery.PhotoPages.FilePages.DescribeOutdatedBoxes,
 			WorkingPublicDomain: c.WorkingDomain,
-			CalendarLinks:       calendars.CalendarLinks,
 		}
-		calendars.LinkManager = m.Links
 		albumPages.ShareLinkPages = links
 		overview.LinkPages = links
 		overview.DailyMail = mailer
-		m.Pages = core.PagesOf(links, guestui.New(m.Links, gallery.Library, pendingOrganizer, c.Gateway.VisitorBandwidthShaper))
+		m.guestPages = guestui.New(m.Links, gallery.Library, c.Gateway.VisitorBandwidthShaper)
+		m.Pages = core.PagesOf(links, m.guestPages)
 		m.Workers = append(m.Workers, core.Worker{Name: "share links", Run: m.Links.Run, Stop: core.StopAsRequest})
 	}
-	m.Pages = append(m.Pages, core.PagesOf(albumPages, calendars, overview)...)
+	m.Pages = append(m.Pages, core.PagesOf(albumPages, overview)...)
 	return m
 }
 

@@ -33,7 +33,6 @@ func TestPut_VerifiesChecksumAndLength(t *testing.T) {
 	c.expectStatus(400, "MOVE", uploadFolder+"/.file", "", "Destination", userFilesPath+"/a", "OC-Total-Length", "-1")
 	c.assertFileContent("/a", "old")
 	c.expectStatus(400, "PUT", userFilesPath+"/a-chunking-1-2-0", "hen", "OC-Chunked", "1")
-	c.expectStatus(400, "PUT", "/remote.php/dav/calendars/mia/Personal/a.ics", vetEvent, declarations(benCard)[0]...)
 }
 
 // The house lacks the last part, which the client has sent to another house.

@@ -102,7 +102,7 @@ func (q *request) writeMultistatus(root string, asked davxml.PropRequest, list [
 // a different ETag. Otherwise an app that synced the folder from an older release would keep the
 // permissions that it has cached, and would repeat a refused deletion forever.
 func (q *request) markCalendarData(ctx context.Context, e mounts.Entry) mounts.Entry {
-	e.IsCalendarData = !e.Mount.IsAlbum() && q.cfg.Organizer.FileGuard(e.Mount.Files).IsProtected(ctx, e.Info)
+	e.IsCalendarData = q.hasCalendars() && !e.Mount.IsAlbum() && q.calendars.FileGuard(e.Mount.Files).IsProtected(ctx, e.Info)
 	if e.IsCalendarData && e.IsDir {
 		e.DirDigest = e.DirDigest.Extend([]byte("protected folder"))
 	}

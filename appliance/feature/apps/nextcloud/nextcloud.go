@@ -23,8 +23,6 @@ import (
 	"redhen/appliance/feature/apps/nextcloud/chunked"
 	"redhen/appliance/feature/apps/nextcloud/mounts"
 	"redhen/appliance/feature/apps/nextcloud/syncguard"
-	"redhen/appliance/feature/calendars/caldav"
-	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/feature/devices/device"
 	"redhen/appliance/files/integrity"
 	"redhen/appliance/files/space"
@@ -96,7 +94,6 @@ type Config struct {
 	AppPasswords       AppPasswordStore
 	UploadManager      *upload.Manager
 	ThumbnailGenerator *thumbnail.Generator
-	Organizer          *organizer.Organizer
 	// ListNotifications returns the notifications that a user's app must show, in the language of the
 	// request's context.
 	ListNotifications func(r *http.Request, user ident.AccountID, login string) ([]status.Notification, error)
@@ -115,7 +112,7 @@ type Config struct {
 type Frontend struct {
 	cfg                    Config
 	davHandler             *dav.Handler
-	caldavHandler          *caldav.Handler
+	calendars              CalendarServer // nil unless [Frontend.ServeCalendars] was called
 	chunkedUploads         *chunked.Registry
 	accountsWithAppUploads sync.Map // set of accounts whose spaces have [space.AppHasUploadedProp]
 }
@@ -128,11 +125,17 @@ func New(cfg Config) *Frontend {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	hooks := dav.Hooks{
-		Guard:   func(files *space.FS) dav.FileGuard { return cfg.Organizer.FileGuard(files) },
-		Uploads: device.UploadObserver{},
-	}
-	return &Frontend{cfg: cfg, davHandler: dav.NewHandler(dav.Config{Hooks: hooks, LanguagePrefs: cfg.LanguagePrefs, Now: cfg.Now, Logger: cfg.Logger}), caldavHandler: caldav.NewHandler(cfg.Organizer), chunkedUploads: chunked.New(cfg.UploadManager)}
+	return &Frontend{cfg: cfg, davHandler: newDAVHandler(cfg, nil), chunkedUploads: chunked.New(cfg.UploadManager)}
+}
+
+// newDAVHandler returns the handler to which the frontend passes requests for files. guard may be nil.
+func newDAVHandler(cfg Config, guard dav.Guard) *dav.Handler {
+	return dav.NewHandler(dav.Config{
+		Hooks:         dav.Hooks{Guard: guard, Uploads: device.UploadObserver{}},
+		LanguagePrefs: cfg.LanguagePrefs,
+		Now:           cfg.Now,
+		Logger:        cfg.Logger,
+	})
 }
 
 // Middleware returns a handler that serves the requests of apps and passes all other requests to
@@ -172,9 +175,9 @@ func (q *request) route() func() error {
 	switch {
 	case q.path == "/status.php":
 		return q.serveStatus
-	case q.path == "/.well-known/caldav", q.path == "/.well-known/carddav":
+	case q.hasCalendars() && (q.path == "/.well-known/caldav" || q.path == "/.well-known/carddav"):
 		return q.redirectHandler(davRoot+"/", http.StatusMovedPermanently)
-	case q.isBelow("/remote.php"), q.isBelow("/principals"), q.isPrincipalDiscovery():
+	case q.isBelow("/remote.php"), q.hasCalendars() && (q.isBelow("/principals") || q.isPrincipalDiscovery()):
 		return q.serveDAV
 	case q.isBelow("/ocs"):
 		return q.serveOCS

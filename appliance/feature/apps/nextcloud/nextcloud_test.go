@@ -39,17 +39,19 @@ func TestMiddleware_PassesOtherRequestsIntact(t *testing.T) {
 	}
 }
 
-func TestCalDAV_DiscoveryFromHostName(t *testing.T) {
+// Package caldav tests the frontend with a CalendarServer.
+func TestFrontend_OffersNoCalendarsWithoutServer(t *testing.T) {
 	phone := newTestEnv(t).newClient("iOS/18.0 dataaccessd/1.0")
-	if to := phone.withPassword("").expectStatus(301, "PROPFIND", "/.well-known/caldav", "").Header.Get("Location"); to != "/remote.php/dav/" {
-		t.Errorf("led to %s", to)
+	for _, at := range []string{"/.well-known/caldav", "/.well-known/carddav", "/", "/principals/"} {
+		phone.expectStatus(http.StatusTeapot, "PROPFIND", at, propfindBody("d:current-user-principal"))
 	}
-	for _, at := range []string{"/", "/principals/", "/remote.php/dav/"} {
-		got := parseRows(t, phone.expectStatus(207, "PROPFIND", at, propfindBody("d:current-user-principal"), "Depth", "0"))
-		if got[0]["d:current-user-principal d:href"] != "/remote.php/dav/principals/users/mia/" {
-			t.Errorf("%s: %q", at, got)
-		}
+	phone.expectStatus(404, "PROPFIND", "/remote.php/dav/calendars/mia/", "")
+	if got := phone.expectStatus(200, "OPTIONS", "/remote.php/dav/", "").Header.Get("DAV"); got != "1, 2, 3" {
+		t.Errorf("the header DAV is %q", got)
 	}
+	phone.expectStatus(201, "MKCOL", userFilesPath+"/Calendars", "")
+	phone.expectStatus(201, "MKCOL", userFilesPath+"/Calendars/Personal", "")
+	phone.expectStatus(204, "DELETE", userFilesPath+"/Calendars", "")
 }
 
 // Only a wrong password may yield 401, because that status makes an app forget its password.
@@ -75,7 +77,7 @@ func TestFrontend_RejectsOtherUsersPaths(t *testing.T) {
 	desktop.uploadSampleFiles()
 	for _, request := range []string{
 		"PROPFIND /remote.php/dav/files/anna/", "GET /remote.php/dav/files/anna/new.png", "GET /remote.php/dav/files/mia/../anna/new.png", "MKCOL /remote.php/dav/uploads/anna/1",
-		"PROPFIND /remote.php/dav/trashbin/anna/trash", "GET /ocs/v2.php/cloud/users/anna", "PROPFIND /remote.php/dav/calendars/anna/",
+		"PROPFIND /remote.php/dav/trashbin/anna/trash", "GET /ocs/v2.php/cloud/users/anna",
 	} {
 		method, target, _ := strings.Cut(request, " ")
 		desktop.expectStatus(404, method, target, "")
@@ -165,7 +167,6 @@ func TestPartitionedBox_ServesListingsOnlyToPhones(t *testing.T) {
 	w.partitioned, w.hasUncommitted, w.store.DurableCopies = true, true, 1
 	lists := [][3]string{
 		{"PROPFIND", userFilesPath + "/", ""}, {"PROPFIND", "/remote.php/webdav/Photos", ""}, {"SEARCH", "/remote.php/dav", searchBody("oc:id", "/files/mia", mediaTypeCondition, "")},
-		{"PROPFIND", "/remote.php/dav/calendars/mia/", ""}, {"PROPFIND", "/remote.php/dav/addressbooks/users/mia/", ""},
 	}
 	for _, l := range lists {
 		for _, agent := range []string{desktopAgent, "rclone/v1.60", "DAVx5/4.4", ""} {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"redhen/appliance/feature/apps/nextcloud/syncguard"
-	"redhen/appliance/feature/calendars/caldav"
 	"redhen/appliance/feature/devices/device"
 	"redhen/appliance/frontend/dav"
 )
@@ -41,6 +40,8 @@ func (q *request) serveDAV() error {
 			return q.serveUploads()
 		case q.isBelow(trashRoot):
 			return q.serveTrash()
+		case !q.hasCalendars():
+			return errNotSupported
 		case q.path == "/", q.path == davRoot, q.isBelow("/principals"), q.isBelow(davRoot + "/principals"):
 			return q.serveCalendarsAndContacts(false)
 		case q.isBelow(davRoot + "/calendars"), q.isBelow(davRoot + "/addressbooks"):
@@ -61,8 +62,13 @@ func (q *request) serveOptions() error {
 		return nil
 	}
 	header := q.w.Header()
-	header.Set("Allow", "OPTIONS, GET, HEAD, PUT, DELETE, MKCOL, MKCALENDAR, COPY, MOVE, PROPFIND, PROPPATCH, REPORT, SEARCH, LOCK, UNLOCK")
-	header.Set("DAV", "1, 2, 3, extended-mkcol, calendar-access, addressbook")
+	if q.hasCalendars() {
+		header.Set("Allow", "OPTIONS, GET, HEAD, PUT, DELETE, MKCOL, MKCALENDAR, COPY, MOVE, PROPFIND, PROPPATCH, REPORT, SEARCH, LOCK, UNLOCK")
+		header.Set("DAV", "1, 2, 3, extended-mkcol, calendar-access, addressbook")
+	} else {
+		header.Set("Allow", "OPTIONS, GET, HEAD, PUT, DELETE, MKCOL, COPY, MOVE, PROPFIND, PROPPATCH, REPORT, SEARCH, LOCK, UNLOCK")
+		header.Set("DAV", "1, 2, 3")
+	}
 	header.Set("DASL", "<DAV:basicsearch>")
 	header.Set("MS-Author-Via", "DAV")
 	q.w.WriteHeader(http.StatusOK)
@@ -80,7 +86,7 @@ func (q *request) serveCalendarsAndContacts(isListing bool) error {
 	} else if err := dav.WaitForFreshData(q.w, q.r, q.user.Files); err != nil {
 		return err
 	}
-	return q.caldavHandler.Serve(caldav.UserRequest{Writer: q.w, Request: q.r, Login: q.user.urlLogin(), FullName: q.user.FullName, UserFS: q.user.Files, Translator: q.translator()})
+	return q.calendars.Serve(CalendarRequest{Writer: q.w, Request: q.r, Login: q.user.urlLogin(), FullName: q.user.FullName, UserFS: q.user.Files, Translator: q.translator()})
 }
 
 // isPrincipalDiscovery reports whether the request is a PROPFIND on "/" that asks for the user's

@@ -1,15 +1,13 @@
 package nextcloud
 
 import (
-	"redhen/appliance/feature/albums/album"
-	"redhen/appliance/feature/calendars/organizer"
-
 	"cmp"
 	"errors"
 	"net/http"
 	"strings"
 
 	"redhen/appliance/account"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/feature/apps/nextcloud/mounts"
 	"redhen/appliance/feature/apps/nextcloud/syncguard"
 	"redhen/appliance/files/space"
@@ -131,8 +129,6 @@ func (q *request) explainError(err error) (int, string) {
 		return http.StatusTooManyRequests, w.Translate("talk.many", "most", album.MaxReactionsPerHour)
 	case errors.Is(err, davxml.ErrTooLarge):
 		t = space.UserErrorForCode(w, t.Status, "xml-limit")
-	case errors.Is(err, organizer.ReasonTooLarge):
-		t = space.UserErrorForCode(w, t.Status, "item-limit")
 	case errors.Is(err, errNotSupported):
 		t = space.UserErrorForCode(w, http.StatusNotFound, "not-here")
 	case errors.Is(err, errListTrashedFolder):

@@ -13,7 +13,6 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/feature/apps/nextcloud"
-	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
 	"redhen/appliance/files/thumbnail"
@@ -69,7 +68,7 @@ func (e *testEnv) restart() {
 	uploads := upload.OpenManager(e.uploadsDir, "", nil)
 	e.t.Cleanup(uploads.Close)
 	e.handler = nextcloud.New(nextcloud.Config{
-		Authenticator: e, AppPasswords: e, UploadManager: uploads, ThumbnailGenerator: thumbnail.New(thumbnail.Config{}), Organizer: organizer.New(), PurgeTrash: e.purge, Now: e.store.Now,
+		Authenticator: e, AppPasswords: e, UploadManager: uploads, ThumbnailGenerator: thumbnail.New(thumbnail.Config{}), PurgeTrash: e.purge, Now: e.store.Now,
 		ListNotifications: func(*http.Request, ident.AccountID, string) ([]status.Notification, error) {
 			return append([]status.Notification(nil), e.notices...), nil
 		},

@@ -23,26 +23,16 @@ import (
 	"strconv"
 	"strings"
 
+	"redhen/appliance/feature/apps/nextcloud"
 	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/feature/calendars/organizer/ical"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/dav"
 	"redhen/appliance/frontend/dav/davxml"
-	"redhen/appliance/i18n"
 )
 
-// UserRequest is an HTTP request from an authenticated user.
-type UserRequest struct {
-	Writer  http.ResponseWriter
-	Request *http.Request
-	// Login is the user's name in paths. FullName is the name that clients display.
-	Login, FullName string
-	// UserFS is the user's space.
-	UserFS *space.FS
-	// Translator provides messages in the user's language.
-	Translator *i18n.Translator
-}
-
-// Handler serves CalDAV and CardDAV for all users of one box.
+// Handler serves CalDAV and CardDAV for all users of one box. It implements
+// [nextcloud.CalendarServer].
 type Handler struct {
 	organizer *organizer.Organizer
 	timeZones ical.ZoneCache
@@ -51,10 +41,13 @@ type Handler struct {
 // NewHandler returns a Handler that is backed by o.
 func NewHandler(o *organizer.Organizer) *Handler { return &Handler{organizer: o} }
 
+// FileGuard returns the guard that protects the calendars and address books in a user's own space.
+func (h *Handler) FileGuard(files *space.FS) dav.FileGuard { return h.organizer.FileGuard(files) }
+
 // requestState holds the state of a request while it is being handled.
 type requestState struct {
 	*Handler
-	UserRequest
+	nextcloud.CalendarRequest
 	target           resourcePath
 	recurrenceBudget *ical.ExpansionBudget // limits the work spent on expanding recurring events
 }
@@ -66,7 +59,7 @@ func (s *requestState) ctx() context.Context { return s.Request.Context() }
 //
 // If a response cannot be completed after it has been started, Serve aborts it by panicking with
 // [http.ErrAbortHandler].
-func (h *Handler) Serve(c UserRequest) error {
+func (h *Handler) Serve(c nextcloud.CalendarRequest) error {
 	target, err := parseResourcePath(c.Request.URL.Path, c.Login)
 	q := &requestState{h, c, target, new(ical.ExpansionBudget)}
 	if errors.Is(err, space.ErrNotFound) && c.Request.Method == "PROPFIND" && strings.HasPrefix(c.Request.URL.Path, principalsPath) {
@@ -122,7 +115,8 @@ func (s *requestState) mapOrganizerError(err error) error {
 	}
 	switch cause, _ := errors.AsType[organizer.RejectReason](err); {
 	case cause == organizer.ReasonTooLarge:
-		return &davxml.StatusError{Status: http.StatusRequestEntityTooLarge, PreconditionXML: "<" + d.xmlPrefix + "max-resource-size/>", Err: cause}
+		explained := &space.CodedError{Cause: cause, Code: "item-limit"}
+		return &davxml.StatusError{Status: http.StatusRequestEntityTooLarge, PreconditionXML: "<" + d.xmlPrefix + "max-resource-size/>", Err: explained}
 	case cause == organizer.ReasonNotSingleItem && s.target.kind == organizer.KindCalendar:
 		return newStatusError(http.StatusForbidden, "<cal:valid-calendar-object-resource/>")
 	case cause != "":

@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"redhen/appliance/feature/apps/nextcloud"
 	"redhen/appliance/feature/calendars/caldav"
 	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/files/space"
@@ -56,7 +57,7 @@ func (c *testClient) send(method, target, body string, headers ...string) testRe
 	r := pagetest.NewRequest(c.t, method, (&url.URL{Path: target}).EscapedPath(), strings.NewReader(body), headers...)
 	var err error
 	res := pagetest.Serve(c.t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		err = c.handler.Serve(caldav.UserRequest{Writer: w, Request: r, Login: string(c.files.Account()), FullName: "Robin <Test>", UserFS: c.files, Translator: c.translator})
+		err = c.handler.Serve(nextcloud.CalendarRequest{Writer: w, Request: r, Login: string(c.files.Account()), FullName: "Robin <Test>", UserFS: c.files, Translator: c.translator})
 	}), r)
 	if err != nil && res.Body != "" {
 		c.t.Errorf("%s %s: %v behind an answer", method, target, err)

@@ -7,6 +7,7 @@ import (
 
 	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/feature/sharing/linksui"
+	"redhen/appliance/feature/sharing/sharedui"
 	"redhen/appliance/frontend/page"
 )
 
@@ -17,6 +18,7 @@ const overviewTimeout = time.Second
 // section holds what differs between the pages for calendars and those for address books.
 type section struct {
 	kind organizer.CollectionKind
+	icon string
 	// Path is the URL path of the section's main page.
 	Path string
 	// The remaining fields are message keys.
@@ -25,11 +27,11 @@ type section struct {
 
 var (
 	calendarSection = section{
-		kind: organizer.KindCalendar, Path: "/calendar", TitleKey: "agenda.title", ListKey: "collection.calendars", EmptyKey: "collection.calendars.none",
+		kind: organizer.KindCalendar, icon: "calendar", Path: "/calendar", TitleKey: "agenda.title", ListKey: "collection.calendars", EmptyKey: "collection.calendars.none",
 		NewKey: "collection.new.calendar", ShareHintKey: "collection.share.calendar", DeleteKey: "collection.delete.calendar",
 	}
 	contactsSection = section{
-		kind: organizer.KindAddressBook, Path: "/contacts", TitleKey: "contacts.title", ListKey: "collection.books", EmptyKey: "collection.books.none",
+		kind: organizer.KindAddressBook, icon: "contacts", Path: "/contacts", TitleKey: "contacts.title", ListKey: "collection.books", EmptyKey: "collection.books.none",
 		NewKey: "collection.new.book", ShareHintKey: "collection.share.book", DeleteKey: "collection.delete.book",
 	}
 )
@@ -113,12 +115,13 @@ func (p *Pages) overviewCollections(q *page.Request, s section) []organizer.Coll
 
 // SharedCollections returns the calendars and address books that the current user shares with other
 // users, and those that others share with the user.
-func (p *Pages) SharedCollections(q *page.Request) (rows []CollectionRow) {
+func (p *Pages) SharedCollections(q *page.Request) (rows []sharedui.CollectionRow) {
 	or := &organizerRequest{Pages: p, Request: q}
 	for _, s := range []section{calendarSection, contactsSection} {
 		for _, c := range p.overviewCollections(q, s) {
 			if c.IsShared() {
-				rows = append(rows, or.newCollectionRow(s, c))
+				row := or.newCollectionRow(s, c)
+				rows = append(rows, sharedui.CollectionRow{Title: row.Title, SharingText: row.SharingText, URL: row.URL, Icon: s.icon})
 			}
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/feature/imports/importer"
 	"redhen/appliance/feature/imports/importer/jobs"
 	"redhen/appliance/feature/imports/importer/sourcefs"
@@ -81,7 +80,7 @@ func (p *Pages) renderSourcePicker(q *page.Request, from string) error {
 	})
 	c.Folders = slices.DeleteFunc(rootEntries, func(i space.Info) bool {
 		return !i.IsDir || strings.EqualFold(i.Path, importer.PhotosDir) || strings.HasPrefix(i.Name, ".") || filetype.IsSystemFile(i.Name) ||
-			i.Name == string(organizer.KindCalendar) || i.Name == string(organizer.KindAddressBook)
+			i.Name == space.CalendarsFolder || i.Name == space.ContactsFolder
 	})
 	slices.SortFunc(imports, func(a, b importer.PastImport) int { return b.ReportFile.ModTime.Compare(a.ReportFile.ModTime) })
 	for _, i := range imports {

@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"redhen/appliance/feature/albums/album"
-	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
 	"redhen/provision/sleep"
@@ -46,8 +45,7 @@ const (
 
 // Config holds the dependencies of a Service. All fields are required.
 type Config struct {
-	Albums    album.Albums
-	Organizer *organizer.Organizer
+	Albums album.Albums
 	// OpenSpace returns a user's view of a space.
 	OpenSpace func(ident.AccountID, ident.ShardID) (*space.FS, error)
 	// LocalSpaces returns the spaces of which this box has a replica.
@@ -64,6 +62,7 @@ type Service struct {
 	cancel            context.CancelFunc
 	albumScanSlots    chan struct{} // semaphore that limits how many albums are scanned at once
 	maxGroupsPerAlbum atomic.Int64
+	listCollections   CollectionLister // may be nil
 
 	mu                 sync.Mutex // guards the fields below
 	goroutines         sync.WaitGroup

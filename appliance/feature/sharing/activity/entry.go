@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"redhen/appliance/feature/albums/album"
-	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/i18n"
 	"redhen/appliance/media/photometa"
 	"redhen/provision/ident"
@@ -67,10 +66,8 @@ func (e Entry) messageKey() string {
 		return "activity.new-link"
 	case e.IsLibrary:
 		return "activity.shared.library"
-	case e.Collection.Kind == organizer.KindCalendar:
-		return "activity.shared.calendar"
-	case e.Collection.Kind == organizer.KindAddressBook:
-		return "activity.shared.book"
+	case e.IsCollection():
+		return e.Collection.Kind.MessageKey
 	case e.Kind == album.EventShare && e.Album.IsSharedFile():
 		return "activity.shared.file"
 	case (e.Kind == album.EventAddFile || e.Kind == album.EventUpdateFile) && e.Album.IsSharedFile():
@@ -111,10 +108,8 @@ func (e Entry) URL() string {
 		return (&url.URL{Path: "/files/" + e.Album.SpaceName + e.guestFolder}).EscapedPath()
 	case e.IsLibrary:
 		return "/photos?with=" + string(e.actor)
-	case e.Collection.Kind == organizer.KindCalendar:
-		return "/calendar"
-	case e.Collection.Kind == organizer.KindAddressBook:
-		return "/contacts"
+	case e.IsCollection():
+		return e.Collection.Kind.URL
 	case e.Kind == album.EventComment && isPhoto:
 		return e.fileURL("/photo/") + "?talk="
 	case e.Kind != album.EventShare && isPhoto && (e.EventCount == 1 || e.Kind == album.EventHeart):

@@ -2,13 +2,16 @@ package guestui
 
 import (
 	"errors"
+	"net/http"
 
-	"redhen/appliance/feature/calendars/collectionfile"
-	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/feature/sharing/sharelink"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
 )
+
+// CalendarServer sends the calendar of a subscription link, which lies in files. If it returns an
+// error, it has written nothing.
+type CalendarServer func(w http.ResponseWriter, r *http.Request, link sharelink.Link, files *space.FS) error
 
 // handleCalendar serves the iCalendar file of a subscription link. Like [Pages.linkHandler], it
 // renders errors itself.
@@ -25,6 +28,9 @@ func (p *Pages) handleCalendar(q *page.Request) error {
 }
 
 func (gr *guestRequest) serveCalendar() error {
+	if gr.ServeCalendar == nil {
+		return sharelink.ErrLinkGone
+	}
 	ctx := gr.R.Context()
 	link, files, err := gr.links.OpenCalendar(ctx, gr.R.PathValue("key"))
 	if err != nil {
@@ -34,14 +40,5 @@ func (gr *guestRequest) serveCalendar() error {
 	if gr.W, err = gr.limits.Throttle(gr.W, gr.R, func() error { return gr.links.CheckOpenable(link) }); err != nil {
 		return err
 	}
-	return gr.limits.calendarSlots.Do(ctx, func() error {
-		c, err := organizer.ViewCollection(ctx, files, organizer.KindCalendar, link.CatalogNodeID)
-		if err != nil {
-			return err
-		}
-		if c.Title == organizer.DefaultCollectionName { // this title would mean nothing to a subscriber
-			c.Title = link.HostDisplayName
-		}
-		return collectionfile.Serve(gr.W, gr.R, gr.organizer, c)
-	})
+	return gr.limits.calendarSlots.Do(ctx, func() error { return gr.ServeCalendar(gr.W, gr.R, link, files) })
 }

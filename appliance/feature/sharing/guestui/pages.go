@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"redhen/appliance/account"
-	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/sharing/sharelink"
 	"redhen/appliance/files/budget"
@@ -33,15 +32,17 @@ const PathPrefix = "/s/"
 
 // Pages serves the guest pages. It is safe for concurrent use.
 type Pages struct {
-	links     *sharelink.Manager
-	library   *photolib.Library
-	organizer *organizer.Organizer
-	limits    *visitorLimits
+	// ServeCalendar must be set before the first request. If it is nil, no subscription link opens.
+	ServeCalendar CalendarServer
+
+	links   *sharelink.Manager
+	library *photolib.Library
+	limits  *visitorLimits
 }
 
 // New returns the guest pages for the given share links. The traffic of visitors is limited by l.
-func New(links *sharelink.Manager, library *photolib.Library, o *organizer.Organizer, l *shaper.Shaper) *Pages {
-	return &Pages{links, library, o, newVisitorLimits(l)}
+func New(links *sharelink.Manager, library *photolib.Library, l *shaper.Shaper) *Pages {
+	return &Pages{links: links, library: library, limits: newVisitorLimits(l)}
 }
 
 // Routes returns the handlers and templates of the pages. They are served without a session, even

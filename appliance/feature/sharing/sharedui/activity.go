@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"redhen/appliance/feature/albums/album"
-	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/feature/sharing/activity"
 	"redhen/appliance/frontend/page"
 )
@@ -78,10 +77,8 @@ func newActivityRow(q *page.Request, e activity.Entry) activityRow {
 		row.TimeText, row.DateTime = q.FormatTime(e.Time), e.Time.UTC().Format(time.RFC3339)
 	}
 	switch {
-	case e.Collection.Kind == organizer.KindCalendar:
-		row.Icon = "calendar"
-	case e.Collection.Kind == organizer.KindAddressBook:
-		row.Icon = "contacts"
+	case e.IsCollection():
+		row.Icon = e.Collection.Kind.Icon
 	case e.Kind == album.EventHeart:
 		row.Badge = "heart"
 	case e.Kind == album.EventComment:

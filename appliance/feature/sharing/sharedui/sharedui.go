@@ -6,7 +6,6 @@ package sharedui
 import (
 	"embed"
 
-	"redhen/appliance/feature/calendars/calendarui"
 	"redhen/appliance/feature/photos/photosui"
 	"redhen/appliance/feature/sharing/activity"
 	"redhen/appliance/feature/sharing/activity/dailymail"
@@ -28,13 +27,21 @@ const (
 
 // Pages serves the pages of the Shared tab. It is safe for concurrent use.
 type Pages struct {
-	Activity      *activity.Service
-	AlbumPages    *albumsui.Pages
-	CalendarPages *calendarui.Pages
-	PhotoPages    *photosui.Pages
+	Activity   *activity.Service
+	AlbumPages *albumsui.Pages
+	PhotoPages *photosui.Pages
 	// LinkPages and DailyMail are nil on a box that has lost its key.
 	LinkPages *linksui.Pages
 	DailyMail *dailymail.Mailer
+	// ListCollections returns the calendars and address books that the current user shares or has
+	// received. It may be nil.
+	ListCollections func(*page.Request) []CollectionRow
+}
+
+// CollectionRow describes a shared calendar or address book in the user's language.
+type CollectionRow struct {
+	Title, SharingText, URL string
+	Icon                    string // a name that the template "icon-nav" knows
 }
 
 // Routes returns the handlers and templates of the pages.
@@ -58,7 +65,7 @@ type overviewBody struct {
 	Activity    activityList
 	Albums      albumsui.Overview
 	Links       linksui.Overview
-	Collections []calendarui.CollectionRow
+	Collections []CollectionRow
 	Libraries   []photosui.SourceRow
 	Partners    []string // the users with whom the user shares their library
 }
@@ -69,7 +76,10 @@ func (b overviewBody) IsEmpty() bool {
 }
 
 func (p *Pages) handleOverview(q *page.Request) (err error) {
-	b := overviewBody{Collections: p.CalendarPages.SharedCollections(q)}
+	var b overviewBody
+	if p.ListCollections != nil {
+		b.Collections = p.ListCollections(q)
+	}
 	if b.Albums, err = p.AlbumPages.Overview(q, maxOverviewAlbums); err != nil {
 		return err
 	}

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/thumbnail"
 	"redhen/appliance/frontend/page/pagetest"
@@ -338,12 +337,13 @@ func checkUploadShowsWarnings(c testEnv) {
 }
 
 func checkCalendarFoldersAreProtected(c testEnv) {
+	const defaultCollection = "Personal"
 	for folder, link := range map[string]string{"Calendars": `href="/calendar">Open Calendar`, "Contacts": `href="/contacts">Open Contacts`} {
 		folderPath, publishLink := "/files/ada/"+folder, "/sites/new?folder=%2F"+folder
 		c.ada.PostForm("/files/ada?do=mkdir", "folder", folder)
 		c.ada.Get(folderPath).WantText("@sites.folder") // an empty folder is an ordinary one
-		c.ada.PostForm(folderPath+"?do=mkdir", "folder", organizer.DefaultCollectionName)
-		for _, listing := range []string{"/files/ada", folderPath, folderPath + "/" + organizer.DefaultCollectionName} {
+		c.ada.PostForm(folderPath+"?do=mkdir", "folder", defaultCollection)
+		for _, listing := range []string{"/files/ada", folderPath, folderPath + "/" + defaultCollection} {
 			c.ada.Get(listing).WantNo(publishLink)
 		}
 		p := c.ada.PostForm(folderPath + "?do=remove").WantText("all your devices")

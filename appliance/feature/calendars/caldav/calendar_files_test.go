@@ -1,4 +1,4 @@
-package nextcloud_test
+package caldav_test
 
 import (
 	"strings"
@@ -11,7 +11,7 @@ const (
 	benCard  = "BEGIN:VCARD\r\nVERSION:3.0\r\nUID:1\r\nFN:Ben\r\nEND:VCARD\r\n"
 )
 
-func (c testClient) putWithParents(p, content string) {
+func (c *appClient) putWithParents(p, content string) {
 	c.t.Helper()
 	c.expectStatus(201, "PUT", userFilesPath+p, content, "X-NC-WebDAV-Auto-Mkcol", "1")
 }
@@ -20,7 +20,7 @@ func TestFiles_CannotRemoveCalendarsOrAddressBooks(t *testing.T) {
 	for _, tt := range []struct{ home, name, extension, content string }{
 		{"/Calendars", "a.ics", ".ics", vetEvent}, {"/Contacts", "a.vcf", ".vcf", benCard}, {"/contacts", "a", ".vcf", benCard},
 	} {
-		c := newTestEnv(t).newClient(desktopAgent)
+		c := newAppClient(t, desktopAgent)
 		item, edited := tt.home+"/Work/"+tt.name, strings.NewReplacer("Vet", "Zoo", "Ben", "Bob").Replace(tt.content)
 		c.putWithParents(item, tt.content)
 		c.putWithParents("/edited", edited)
@@ -30,8 +30,7 @@ func TestFiles_CannotRemoveCalendarsOrAddressBooks(t *testing.T) {
 		for _, p := range protected {
 			c.expectStatus(403, "DELETE", userFilesPath+p, "")
 			c.expectStatus(403, "MOVE", "/remote.php/webdav"+p, "", "Destination", userFilesPath+"/away")
-			row := parseRows(t, c.expectStatus(207, "PROPFIND", userFilesPath+p, "", "Depth", "0"))[0]
-			if got := row["oc:permissions"]; got == "" || strings.ContainsAny(got, "DW") {
+			if got := c.fileProp(p, "permissions"); got == "" || strings.ContainsAny(got, "DW") {
 				t.Errorf("%s has the permissions %q", p, got)
 			}
 			i := strings.LastIndex(p, "/")
@@ -56,12 +55,12 @@ func TestFiles_CannotRemoveCalendarsOrAddressBooks(t *testing.T) {
 }
 
 func TestFiles_CanEditAndDeleteSingleItems(t *testing.T) {
-	c := newTestEnv(t).newClient(desktopAgent)
+	c := newAppClient(t, desktopAgent)
 	const dir, item = userFilesPath + "/Calendars/Work/", "/Calendars/Work/a.ics"
 	version := func(title string) string { return strings.Replace(vetEvent, "Vet", title, 1) }
 	c.putWithParents(item, vetEvent)
-	if row := parseRows(t, c.expectStatus(207, "PROPFIND", dir+"a.ics", ""))[0]; row["oc:permissions"] != "GDNVW" {
-		t.Errorf("the event has the permissions %q", row["oc:permissions"])
+	if got := c.fileProp(item, "permissions"); got != "GDNVW" {
+		t.Errorf("the event has the permissions %q", got)
 	}
 	c.expectStatus(204, "PUT", dir+"a.ics", version("Zoo"))
 	for _, name := range []string{"a.ics.tmp", ".a.ics.swp", "sedX4kQ1z", "tmp8f2a.ics"} {
@@ -92,7 +91,7 @@ func TestFiles_CanEditAndDeleteSingleItems(t *testing.T) {
 
 // rclone deletes the files of a folder before the folder.
 func TestFiles_CalendarSurvivesDeletionFileByFile(t *testing.T) {
-	c := newTestEnv(t).newClient("rclone/v1.68.0")
+	c := newAppClient(t, "rclone/v1.68.0")
 	const dir = "/Calendars/Work/"
 	for _, name := range []string{"earlier", "a", "b"} {
 		c.putWithParents(dir+name+".ics", strings.Replace(vetEvent, "UID:1", "UID:"+name, 1))
@@ -111,15 +110,15 @@ func TestFiles_CalendarSurvivesDeletionFileByFile(t *testing.T) {
 }
 
 func TestFiles_OrdinaryFilesInContactsFolderStayWritable(t *testing.T) {
-	c := newTestEnv(t).newClient(desktopAgent)
+	c := newAppClient(t, desktopAgent)
 	c.putWithParents("/Contacts/Personal/ben.vcf", benCard)
 	for p, content := range map[string]string{
 		"/Contacts/Ben.contact": "<contact/>", "/Contacts/ben.vcf": benCard, "/Contacts/Personal/README": "text",
 		"/Contacts/Old/export.vcf": benCard + benCard, "/Calendars/2031/may.pdf": "%PDF",
 	} {
 		c.putWithParents(p, content)
-		if row := parseRows(t, c.expectStatus(207, "PROPFIND", userFilesPath+p, ""))[0]; row["oc:permissions"] != "GDNVW" {
-			t.Errorf("%s has the permissions %q", p, row["oc:permissions"])
+		if got := c.fileProp(p, "permissions"); got != "GDNVW" {
+			t.Errorf("%s has the permissions %q", p, got)
 		}
 		c.expectStatus(204, "PUT", userFilesPath+p, content)
 		c.expectStatus(201, "MOVE", userFilesPath+p, "", "Destination", userFilesPath+p+".old")
@@ -130,11 +129,11 @@ func TestFiles_OrdinaryFilesInContactsFolderStayWritable(t *testing.T) {
 
 // A desktop app reads the permissions in a folder again only if the folder's ETag has changed.
 func TestFiles_ProtectedFolderHasOwnETag(t *testing.T) {
-	c := newTestEnv(t).newClient(desktopAgent)
+	c := newAppClient(t, desktopAgent)
 	c.putWithParents("/Calendars/Work/a.ics", vetEvent)
 	for _, p := range []string{"/Calendars", "/Calendars/Work"} {
 		stored, err := c.userFS.Stat(t.Context(), p)
-		if got := parseRows(t, c.expectStatus(207, "PROPFIND", userFilesPath+p, ""))[0]["d:getetag"]; err != nil || got == "" || got == stored.ETag() {
+		if got := c.fileProp(p, "getetag"); err != nil || got == "" || got == stored.ETag() {
 			t.Errorf("%s: ETag %s, stored ETag %s, %v", p, got, stored.ETag(), err)
 		}
 	}
