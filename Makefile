@@ -151,7 +151,7 @@ RACE_CIRCLES := TestCircle_FormsBehindNATs TestFire_CircleSurvivesAndReplacesLos
   TestMerge_ResolvesNameConflictsAndKeepsData TestSplit_BoxThatMissedItFollows TestStolen_BoxIsLockedOutAndSecretsRotate \
   TestEncryption_FriendUnlocksBoxAtHomeOnly TestThumbnails_CreatedOnceAndSurviveBoxLoss TestUpload_SurvivesUplinkOutage \
   TestRestore_EarlierDateKeepsNewestCodeAndWarnsSyncClients TestHosted_OutlivesTheInstallersHouseAndAccount
-RACE_CIRCLE_PKGS := $(CIRCLES) ./appliance/feature/services/servicehost
+RACE_CIRCLE_PKGS := $(CIRCLES) $(addprefix ./appliance/feature/,backups encryption gifts merges services)
 
 # The slowest package starts first, so that it does not run alone at the end.
 race: ## Run the default tests of concurrent packages under the race detector

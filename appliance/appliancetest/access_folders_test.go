@@ -63,7 +63,7 @@ func (e *folderAccessEnv) remove(fs *space.FS, path string) {
 }
 
 func newFolderAccessEnv(t *testing.T, box *appliancetest.Box) *folderAccessEnv {
-	ctx, robin, bert := t.Context(), mustAccountID(t, box, "robin"), mustAccountID(t, box, "bert")
+	ctx, robin, bert := t.Context(), appliancetest.MustAccountID(t, box, "robin"), appliancetest.MustAccountID(t, box, "bert")
 	owner, err := box.Space(ctx, robin, "robin")
 	must(t, err)
 	e := &folderAccessEnv{t: t, owner: owner}
@@ -227,7 +227,7 @@ func (p probe) send(b *appliancetest.Browser) pagetest.Response {
 		header = append(header, "Destination", p.destination, "Depth", "infinity")
 	}
 	if slices.ContainsFunc([]string{"/v1/", "/dav/", "/remote.php/", "/index.php/", "/ocs/"}, func(prefix string) bool { return strings.HasPrefix(p.target, prefix) }) {
-		header = append(header, "Authorization", basicAuth(b.Login, appliancetest.PasswordFor(b.Login)))
+		header = append(header, "Authorization", appliancetest.BasicAuth(b.Login, appliancetest.PasswordFor(b.Login)))
 	}
 	return b.Do(p.method, p.target, strings.NewReader(p.body), header...)
 }
@@ -250,8 +250,8 @@ func (p probe) reveals(got pagetest.Response) bool {
 // outside the folder, for files that were moved out, for the trash and for old versions.
 func TestAccess_SharedFolderConfinesItsMembers(t *testing.T) {
 	testtier.LongOnly(t)
-	withWebCircle(t, []string{"anna", "bert", "carl", "dora"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t := v.t
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna", "bert", "carl", "dora"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t := v.T
 		hasReplica := func(b *appliancetest.Box) bool {
 			robin, err := b.Circle().Account("robin")
 			must(t, err)

@@ -15,8 +15,6 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/download/zipstream"
-	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/media/photometa"
 	"redhen/appliance/media/phototest"
 	"redhen/provision/ident"
@@ -103,7 +101,7 @@ func TestAccess_PartnerSeesOnlySharedPhotos(t *testing.T) {
 			bert.PostForm("/photos/partner", "what", "show", "who", string(owner.ID)).WantText("@partner.timeline.added")
 			checkSharedPhotos(t, bert, folder, shown)
 			for _, name := range withheldPhotos {
-				checkUnreachable(t, bert, folder+"/"+name)
+				appliancetest.CheckUnreachable(t, bert, folder+"/"+name)
 			}
 			checkNoRouteReveals(t, box, bert, folder)
 			bert.Get("/get/ada/Secret/shown.jpg?version=" + oldVersion).WantStatus(http.StatusNotFound)
@@ -112,13 +110,13 @@ func TestAccess_PartnerSeesOnlySharedPhotos(t *testing.T) {
 			}
 			carl := box.LoggedInBrowser("carl")
 			carl.Get(library).WantStatus(http.StatusNotFound)
-			checkUnreachable(t, carl, folder+"/shown.jpg")
+			appliancetest.CheckUnreachable(t, carl, folder+"/shown.jpg")
 		}
 
 		ada.PostForm("/photo/ada/Secret/crop-edited.jpg", "what", "hide")
 		settle()
 		for _, box := range boxes {
-			checkUnreachable(t, box.LoggedInBrowser("bert"), folder+"/crop-edited.jpg")
+			appliancetest.CheckUnreachable(t, box.LoggedInBrowser("bert"), folder+"/crop-edited.jpg")
 		}
 		bert := boxes[1].LoggedInBrowser("bert")
 		bert.Get("/photo/bert" + folder + "/shown.jpg").Submit("@album.keep").WantText("@partner.saved|n=1")
@@ -132,7 +130,7 @@ func TestAccess_PartnerSeesOnlySharedPhotos(t *testing.T) {
 		for _, box := range boxes {
 			bert := box.LoggedInBrowser("bert")
 			bert.Get(library).WantStatus(http.StatusNotFound)
-			checkUnreachable(t, bert, folder+"/shown.jpg")
+			appliancetest.CheckUnreachable(t, bert, folder+"/shown.jpg")
 			box.MustHaveFile("bert", "/Photos/1999/05/shown.jpg", shown)
 		}
 		checkFolderInTimeline(t, first, boxes[1], owner.ID, partner.ID)
@@ -152,7 +150,7 @@ func checkFolderInTimeline(t *testing.T, ownerBox, box *appliancetest.Box, owner
 	bert.PostForm("/photos/partner", "what", "show", "who", page.Matches(`(?s)id="timeline".*name="who" value="([^"]*)"`)[0])
 	party := bert.Get("/photos?q=jpg").WantNo("twin.jpg", "earlier.jpg").Matches(`href="/photo/bert(/\.shared[^"?]*)/party.jpg`)[0]
 	bert.Get("/print/bert"+party+"/party.jpg").WantHeader("Content-Type", "image/jpeg")
-	checkUnreachable(t, bert, party+"/twin.jpg")
+	appliancetest.CheckUnreachable(t, bert, party+"/twin.jpg")
 }
 
 // checkSharedPhotos checks the counts, searches and downloads of the two shared photos.
@@ -187,19 +185,6 @@ func checkSharedPhotos(t *testing.T, bert *appliancetest.Browser, folder string,
 	for _, action := range []string{"remove", "hide", "like"} {
 		bert.PostForm("/photos/several", "what", action, "pick", folder+"/shown.jpg", "back", "/photos").WantText("@partner.theirs")
 		bert.PostForm("/photo/bert"+folder+"/shown.jpg", "what", action).WantStatus(http.StatusForbidden)
-	}
-}
-
-// checkUnreachable checks that the routes for shared photos answer 404 for a file.
-func checkUnreachable(t *testing.T, b *appliancetest.Browser, file string) {
-	t.Helper()
-	for _, route := range []string{"/photo/", "/print/", "/screen/", "/motion/", "/photos/original/"} {
-		b.Get(route + b.Login + file).WantStatus(http.StatusNotFound)
-	}
-	form := pagetest.NewRequest(t, "POST", "/", nil, "Accept", "text/html")
-	b.Get("/photos/partner/zip" + zipstream.SelectionQuery(form, []string{file})).WantStatus(http.StatusNotFound)
-	for _, action := range []string{"zip", "save"} {
-		b.PostForm("/photos/several", "what", action, "pick", file).WantStatus(http.StatusNotFound)
 	}
 }
 

@@ -102,19 +102,19 @@ func (c accessClient) send(method, path, body string) pagetest.Response {
 // newAccessClients returns a client for nobody, which comes first, and for each credential of robin,
 // who keeps no box, of bert, who keeps another box, and of anna, who keeps this one.
 func newAccessClients(t *testing.T, box *appliancetest.Box) []accessClient {
-	metrics, err := box.Core().Alerts.CreateMetricsKey(t.Context(), mustAccountID(t, box, "anna"))
+	metrics, err := box.Core().Alerts.CreateMetricsKey(t.Context(), appliancetest.MustAccountID(t, box, "anna"))
 	must(t, err)
 	clients := []accessClient{
 		{rank: "public", column: "nobody", browser: box.NewBrowser()},
-		{rank: "public", column: "metrics password", authorization: basicAuth("prometheus", metrics), browser: box.NewBrowser()},
+		{rank: "public", column: "metrics password", authorization: appliancetest.BasicAuth("prometheus", metrics), browser: box.NewBrowser()},
 	}
 	for _, person := range [][3]string{{"robin", "user", ""}, {"bert", "keeper", ""}, {"anna", "box-keeper", "box keeper's "}} {
-		login, id, rank, prefix := person[0], mustAccountID(t, box, person[0]), person[1], person[2]
+		login, id, rank, prefix := person[0], appliancetest.MustAccountID(t, box, person[0]), person[1], person[2]
 		_, appPassword, err := box.Circle().AddAppPassword(t.Context(), login, "Phone")
 		must(t, err)
 		clients = append(clients,
-			accessClient{login, id, rank, prefix + "app password", api.ByAppPassword, basicAuth(login, appPassword), box.NewBrowser()},
-			accessClient{login, id, rank, prefix + "account password", api.ByPassword, basicAuth(login, appliancetest.PasswordFor(login)), box.NewBrowser()},
+			accessClient{login, id, rank, prefix + "app password", api.ByAppPassword, appliancetest.BasicAuth(login, appPassword), box.NewBrowser()},
+			accessClient{login, id, rank, prefix + "account password", api.ByPassword, appliancetest.BasicAuth(login, appliancetest.PasswordFor(login)), box.NewBrowser()},
 			accessClient{login, id, rank, "browser session", api.BySession, "", box.LoggedInBrowser(login)})
 	}
 	for i, c := range clients {
@@ -132,8 +132,8 @@ func newAccessClients(t *testing.T, box *appliancetest.Box) []accessClient {
 // TestAccess_TableCoversAllRoutes compares a box with the hand-written rights in
 // docs/reference/access.md and testdata/access.txt.
 func TestAccess_TableCoversAllRoutes(t *testing.T) {
-	withWebCircle(t, []string{"anna", "bert"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, box := v.t, boxes[0]
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna", "bert"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, box := v.T, boxes[0]
 		rights, clients := readAccessRights(t), newAccessClients(t, box)
 		checkDeclaredOperations(t, box, rights, clients)
 		checkDeclaredPages(t, box.PageAccess(), rights)
@@ -214,14 +214,14 @@ func describeAccessViolation(cell, column string, got, anonymous pagetest.Respon
 }
 
 func TestAccess_PlainHTTPFromTheInternetIsRefused(t *testing.T) {
-	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
-		fresh, claimed := w.StartBox("oak", "Oak Street", w.Net.AddMachine()), startBoxWithCircle(w, "mill", "Mill Lane", "Ducks", "bert", w.Net.AddMachine())
+	appliancetest.WithWebEnv(t, testFeatures, func(t *testing.T, w *appliancetest.Env) {
+		fresh, claimed := w.StartBox("oak", "Oak Street", w.Net.AddMachine()), appliancetest.StartBoxWithCircle(w, "mill", "Mill Lane", "Ducks", "bert", w.Net.AddMachine())
 		for _, box := range []*appliancetest.Box{fresh, claimed} {
 			for _, from := range []string{"198.51.100.9", "2001:db8::9"} {
 				internetBrowser := box.NewBrowser()
 				internetBrowser.ClientAddr = netip.MustParseAddr(from)
 				for _, path := range []string{"/", "/login", "/claim", "/forgot", "/dav/bert/", "/status.php", "/metrics", "/~eggs/"} {
-					got := internetBrowser.Do("GET", path, nil, "Authorization", basicAuth("bert", appliancetest.PasswordFor("bert")))
+					got := internetBrowser.Do("GET", path, nil, "Authorization", appliancetest.BasicAuth("bert", appliancetest.PasswordFor("bert")))
 					if got.StatusCode != http.StatusForbidden || !strings.Contains(got.Body, "unencrypted") {
 						t.Errorf("%s at %s from %s: %d", path, box.Name, from, got.StatusCode)
 					}

@@ -101,7 +101,7 @@ type adviceStory struct {
 	robin, bert ident.AccountID
 	sharedSpace string
 
-	phone, laptop testPhone
+	phone, laptop appliancetest.Phone
 	isIPhone      bool
 	deletesSent   bool // the app deletes each photo for which it gets success
 	photos        []*storyPhoto
@@ -128,13 +128,13 @@ func startAdviceStory(t *testing.T, seed uint64) *adviceStory {
 	for _, h := range s.houses {
 		h.browser = h.LoggedInBrowser("robin")
 	}
-	s.robin = mustAccountID(t, first.Box, "robin")
-	s.bert = mustAccountID(t, first.Box, "bert")
-	s.laptop = connectPhone(t, first.Box, "Laptop")
+	s.robin = appliancetest.MustAccountID(t, first.Box, "robin")
+	s.bert = appliancetest.MustAccountID(t, first.Box, "bert")
+	s.laptop = appliancetest.ConnectPhone(t, first.Box, "Laptop")
 	if s.deletesSent {
-		s.phone = connectPhoneOnPage(t, first.browser, "deletes", "on")
+		s.phone = appliancetest.ConnectPhoneOnPage(t, first.browser, "deletes", "on")
 	} else {
-		s.phone = connectPhoneOnPage(t, first.browser)
+		s.phone = appliancetest.ConnectPhoneOnPage(t, first.browser)
 	}
 	s.createFiles(first)
 
@@ -173,10 +173,10 @@ func (s *adviceStory) filesAt(h *adviceHouse) *space.FS {
 
 // createFiles stores robin's documents, and shares photos, letters and calendars with the member.
 func (s *adviceStory) createFiles(h *adviceHouse) {
-	files := rewindFiles{s.t, s.filesAt(h)}
+	files := appliancetest.RewindFiles{s.t, s.filesAt(h)}
 	testkit.Value(files.EnsureFolder(s.t.Context(), "/Camera"))
 	for i := range adviceItemCount {
-		files.mustPut(fmt.Sprintf("/Documents/%d.txt", i), "original")
+		files.MustPut(fmt.Sprintf("/Documents/%d.txt", i), "original")
 		s.addPhotoWithdrawal(files, fmt.Sprintf("/regret%d.jpg", i))
 		s.addLetterWithdrawal(files, fmt.Sprintf("/letter%d.txt", i))
 		s.addCalendarWithdrawal(h, fmt.Sprint("Work ", i))
@@ -198,8 +198,8 @@ func (s *adviceStory) memberFinds(name string) func(*adviceHouse) bool {
 	}
 }
 
-func (s *adviceStory) addPhotoWithdrawal(files rewindFiles, name string) {
-	files.mustPut("/Family"+name, string(phonePhoto(1000+len(s.withdrawals))))
+func (s *adviceStory) addPhotoWithdrawal(files appliancetest.RewindFiles, name string) {
+	files.MustPut("/Family"+name, string(appliancetest.PhonePhoto(1000+len(s.withdrawals))))
 	hide := func(h *adviceHouse) error {
 		return photoLibraryOf(h).SetVisibility(s.t.Context(), s.filesAt(h), []string{"/Family" + name}, photometa.Hidden)
 	}
@@ -207,11 +207,11 @@ func (s *adviceStory) addPhotoWithdrawal(files rewindFiles, name string) {
 }
 
 // addLetterWithdrawal uses the laptop for the move, so that undoing the laptop's changes covers it.
-func (s *adviceStory) addLetterWithdrawal(files rewindFiles, name string) {
-	files.mustPut("/Family"+name, "private")
+func (s *adviceStory) addLetterWithdrawal(files appliancetest.RewindFiles, name string) {
+	files.MustPut("/Family"+name, "private")
 	moveOut := func(h *adviceHouse) error {
-		s.laptop.box = h.Box
-		r := s.laptop.send("MOVE", "Family"+name, nil, "Destination", "/remote.php/dav/files/robin"+name)
+		s.laptop.Box = h.Box
+		r := s.laptop.Send("MOVE", "Family"+name, nil, "Destination", "/remote.php/dav/files/robin"+name)
 		if r.StatusCode != http.StatusCreated {
 			return fmt.Errorf("status %d", r.StatusCode)
 		}
@@ -286,11 +286,11 @@ func (s *adviceStory) logf(h *adviceHouse, format string, args ...any) {
 // three days newer than the one before, and some are older than all others.
 func (s *adviceStory) takePhoto(h *adviceHouse) {
 	n := len(s.photos)
-	p := &storyPhoto{path: fmt.Sprintf("/Camera/%d.jpg", n), takenAt: julyOf(1995).AddDate(0, 0, 3*n)}
+	p := &storyPhoto{path: fmt.Sprintf("/Camera/%d.jpg", n), takenAt: appliancetest.JulyOf(1995).AddDate(0, 0, 3*n)}
 	if n > 1 && s.rand.IntN(15) == 0 {
-		p.takenAt = julyOf(1990)
+		p.takenAt = appliancetest.JulyOf(1990)
 	}
-	p.content = append(photoTaken(n, p.takenAt), randomBytes(byte(n), 20_000)...)
+	p.content = append(appliancetest.PhotoTaken(n, p.takenAt), appliancetest.RandomBytes(byte(n), 20_000)...)
 	s.photos = append(s.photos, p)
 	s.upload(h, p)
 }
@@ -298,12 +298,12 @@ func (s *adviceStory) takePhoto(h *adviceHouse) {
 // upload sends a photo, and reacts as the app does. Android's app gives a file up after any refusal
 // but 503. The iPhone app sends it again. Package nextcloud's tests name the sources.
 func (s *adviceStory) upload(h *adviceHouse, p *storyPhoto) {
-	s.phone.box = h.Box
-	send := s.phone.send
+	s.phone.Box = h.Box
+	send := s.phone.Send
 	if s.isIPhone {
-		send = s.phone.sendAsIPhone
+		send = s.phone.SendAsIPhone
 	}
-	status := send(http.MethodPut, p.path, p.content, "X-OC-Mtime", unixHeader(julyOf(1999))).StatusCode
+	status := send(http.MethodPut, p.path, p.content, "X-OC-Mtime", appliancetest.UnixHeader(appliancetest.JulyOf(1999))).StatusCode
 	isStored := status/100 == 2
 	p.lastSentAt = time.Now()
 	p.isQueued = !isStored && (s.isIPhone || status == http.StatusServiceUnavailable)
@@ -321,7 +321,7 @@ func (s *adviceStory) retryUploads(h *adviceHouse) {
 
 // freeUpSpace deletes every photo that was taken before the date on the phone's page.
 func (s *adviceStory) freeUpSpace(h *adviceHouse) {
-	page := h.browser.Get("/devices/" + s.phone.id).WantStatus(http.StatusOK)
+	page := h.browser.Get("/devices/" + s.phone.ID).WantStatus(http.StatusOK)
 	if !strings.Contains(page.Body, "<time ") {
 		return
 	}
@@ -336,7 +336,7 @@ func (s *adviceStory) freeUpSpace(h *adviceHouse) {
 func (s *adviceStory) addMemberFile(h *adviceHouse) {
 	s.memberFiles++
 	name := fmt.Sprintf("/recipe%d.txt", s.memberFiles)
-	_, err := rewindFiles{s.t, testkit.Value(h.Space(s.t.Context(), s.bert, s.sharedSpace))}.put(name, name)
+	_, err := appliancetest.RewindFiles{s.t, testkit.Value(h.Space(s.t.Context(), s.bert, s.sharedSpace))}.PutText(name, name)
 	s.logf(h, "the member adds %s: %v", name, err)
 }
 
@@ -368,10 +368,10 @@ func (s *adviceStory) scrambleAndUndo(h *adviceHouse) {
 	photos := s.listFiles(h, "/Camera/")
 	victims := append(s.listFiles(h, "/Documents/"), photos[s.rand.IntN(len(photos))])
 	s.logf(h, "the laptop scrambles %v", victims)
-	s.laptop.box = h.Box
+	s.laptop.Box = h.Box
 	for _, path := range victims {
-		s.laptop.send(http.MethodDelete, path, nil)
-		s.laptop.send(http.MethodPut, path+".locked", []byte("scrambled"))
+		s.laptop.Send(http.MethodDelete, path, nil)
+		s.laptop.Send(http.MethodPut, path+".locked", []byte("scrambled"))
 	}
 	s.takePhoto(h)
 	s.addMemberFile(h)
@@ -473,7 +473,7 @@ func (s *adviceStory) repairEverything(at *adviceHouse) {
 	for _, h := range s.houses {
 		s.checkWithdrawn(h, s.withdrawals)
 	}
-	page := at.browser.Get("/devices/" + s.phone.id).Body
+	page := at.browser.Get("/devices/" + s.phone.ID).Body
 	for _, p := range s.photos {
 		p.isQueued = p.isQueued || strings.Contains(page, p.path[1:])
 	}

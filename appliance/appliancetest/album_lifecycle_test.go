@@ -12,6 +12,7 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/merges/mergestest"
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/photometa"
 	"redhen/provision/testtier/testkit"
@@ -24,7 +25,7 @@ type followedAlbum struct {
 }
 
 func newFollowedAlbum(t *testing.T, b *appliancetest.Box, login string, paths ...string) followedAlbum {
-	created := testkit.Value(albumsOf(b).CreateAlbum(t.Context(), mustAccountID(t, b, login), album.CreateOptions{Title: "Summer"}))
+	created := testkit.Value(albumsOf(b).CreateAlbum(t.Context(), appliancetest.MustAccountID(t, b, login), album.CreateOptions{Title: "Summer"}))
 	a := followedAlbum{t, login, created.SpaceName}
 	for _, p := range paths {
 		a.add(b, p)
@@ -33,7 +34,7 @@ func newFollowedAlbum(t *testing.T, b *appliancetest.Box, login string, paths ..
 }
 
 func (a followedAlbum) open(b *appliancetest.Box, name string) *space.FS {
-	return testkit.Value(b.Space(a.t.Context(), mustAccountID(a.t, b, a.login), name))
+	return testkit.Value(b.Space(a.t.Context(), appliancetest.MustAccountID(a.t, b, a.login), name))
 }
 
 func (a followedAlbum) add(b *appliancetest.Box, path string) {
@@ -59,9 +60,9 @@ func (a followedAlbum) want(b *appliancetest.Box, want map[string]bool) {
 }
 
 func TestAlbum_FollowsThroughSplitAndReunion(t *testing.T) {
-	withDatedCircle(t, []string{"anna", "bela"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+	appliancetest.WithDatedCircle(t, testFeatures, []string{"anna", "bela"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
 		stays, leaves := boxes[0], boxes[1]
-		a := newFollowedAlbum(v.t, stays, "robin", "/a.jpg", "/b.jpg", "/c.jpg")
+		a := newFollowedAlbum(v.T, stays, "robin", "/a.jpg", "/b.jpg", "/c.jpg")
 		v.WaitForReplication(2, 3*time.Minute)
 		bela := leaves.LoggedInBrowser("bela")
 		bela.PostWithPassword("/circle/part", "bela", "box", string(leaves.ID()), "anyway", "yes")
@@ -74,8 +75,8 @@ func TestAlbum_FollowsThroughSplitAndReunion(t *testing.T) {
 		a.want(stays, map[string]bool{"/a.jpg": false, "/b.jpg": true, "/c.jpg": true})
 		a.want(leaves, map[string]bool{"/a.jpg": true, "/b.jpg": false, "/c.jpg": true, "/d.jpg": true})
 
-		requestMerge(v.Env, leaves, stays, stays.CreateTicket(), "yes")
-		restartIntoMergedCircle(v.Env, leaves, stays)
+		mergestest.RequestMerge(v.Env, leaves, stays, stays.CreateTicket(), "yes")
+		mergestest.RestartIntoMergedCircle(v.Env, leaves, stays)
 		v.WaitForReplication(2, 3*time.Minute)
 		a.want(stays, map[string]bool{"/a.jpg": false, "/b.jpg": false, "/c.jpg": true, "/d.jpg": true})
 		a.deleteOriginal(stays, "/d.jpg")
@@ -84,18 +85,18 @@ func TestAlbum_FollowsThroughSplitAndReunion(t *testing.T) {
 }
 
 func TestAlbum_FollowsThroughMergeAndIntoExports(t *testing.T) {
-	withDatedCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, mill, oak := v.t, boxes[0], startBoxWithCircle(v.Env, "oak", "Oak Street", "Ducks", "bert", v.Net.AddMachine())
+	appliancetest.WithDatedCircle(t, testFeatures, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, mill, oak := v.T, boxes[0], appliancetest.StartBoxWithCircle(v.Env, "oak", "Oak Street", "Ducks", "bert", v.Net.AddMachine())
 		oak.WaitSettled()
 		a := newFollowedAlbum(t, oak, "bert", "/a.jpg", "/b.jpg")
-		requestMerge(v.Env, oak, mill, mill.CreateTicket(), "yes")
-		restartIntoMergedCircle(v.Env, oak, mill)
+		mergestest.RequestMerge(v.Env, oak, mill, mill.CreateTicket(), "yes")
+		mergestest.RestartIntoMergedCircle(v.Env, oak, mill)
 		v.WaitForReplication(2, 3*time.Minute)
 		a.deleteOriginal(mill, "/a.jpg")
 		a.want(mill, map[string]bool{"/a.jpg": false, "/b.jpg": true})
 
 		// The copy of a deleted photo is exported for its author, but not for other members.
-		mill.LoggedInBrowser("bert").PostForm("/share", "space", a.spaceName, "do", "send", "who", string(mustAccountID(t, mill, "robin")))
+		mill.LoggedInBrowser("bert").PostForm("/share", "space", a.spaceName, "do", "send", "who", string(appliancetest.MustAccountID(t, mill, "robin")))
 		for login, hasDeleted := range map[string]bool{"bert": true, "robin": false} {
 			body, names := mill.LoggedInBrowser(login).Get("/me/export").WantStatus(200).Body, map[string]bool{}
 			for _, f := range testkit.Value(zip.NewReader(strings.NewReader(body), int64(len(body)))).File {

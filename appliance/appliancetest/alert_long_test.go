@@ -24,7 +24,7 @@ func TestAlert_ReportsLostHouseAndRecoveryOnce(t *testing.T) {
 		sleepAlertHours(2)
 		c.mustHaveEmails("ada", "Henhouse: Oak Street has been offline")
 		c.mustHaveEmails("bert", "Oak Street")
-		t.Log(c.emailsTo("ada")[0].Text, c.emailsTo("bert")[0].Text)
+		t.Log(c.EmailsTo("ada")[0].Text, c.EmailsTo("bert")[0].Text)
 		for _, b := range []*appliancetest.Box{mill, hill} {
 			b.Stop()
 			b.Start()
@@ -41,7 +41,7 @@ func TestAlert_ReportsLostHouseAndRecoveryOnce(t *testing.T) {
 		c.mustHaveEmails("ada", "Oak Street", "Problem resolved.")
 		c.mustHaveEmails("bert", "Oak Street", "Problem behoben.")
 		c.mustHaveEmails("zoe") // her files were never at risk
-		t.Log(c.emailsTo("ada")[1].Text)
+		t.Log(c.EmailsTo("ada")[1].Text)
 		if got := hill.Core().Alerts.ResolvedNotices(c.accountIDs["carl"], nil); len(got) != 1 || !strings.Contains(got[0].Text, "Oak Street has been offline") {
 			t.Errorf("the apps are told %+v", got)
 		}

@@ -1,10 +1,8 @@
 package appliancetest_test
 
 import (
-	"context"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,53 +14,17 @@ import (
 	"redhen/provision/ident"
 )
 
-// alertHour is the duration that the alerter treats as one hour in these tests. Simulating a full
-// day of complete boxes would take minutes. Package alert is tested with real hours.
-const alertHour = 12 * time.Second
-
-// errMailServerDown is the reply of a server that is shutting down (RFC 5321, section 3.8).
-var errMailServerDown = mail.Failure{Reason: mail.ErrMessageRefused, Reply: "421 <smtp.example.org> Service not available"}
-
-// fakeMailServer records the emails that the boxes of a test send.
-type fakeMailServer struct {
-	mu     sync.Mutex
-	isDown bool
-	emails []mail.Message
-}
-
-func (m *fakeMailServer) send(_ context.Context, _ mail.Server, l mail.Message) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.isDown {
-		return errMailServerDown
-	}
-	m.emails = append(m.emails, l)
-	return nil
-}
-
-func (m *fakeMailServer) setDown(down bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.isDown = down
-}
-
-func (m *fakeMailServer) emailsTo(login string) []mail.Message {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(m.emails), func(l mail.Message) bool { return l.To != login+"@example.org" })
-}
-
 // alertEnv is a circle in which every user has set an email address for alerts.
 type alertEnv struct {
 	*appliancetest.Env
-	fakeMailServer
+	appliancetest.FakeMailServer
 	accountIDs map[string]ident.AccountID
 }
 
 func newAlertEnv(t *testing.T, keepers ...string) *alertEnv {
 	time.Sleep(30 * 365 * 24 * time.Hour) // advance to a date that boxes accept as plausible
 	c := &alertEnv{accountIDs: map[string]ident.AccountID{}}
-	c.Env = newSimulation(t, appliancetest.Config{SendMail: c.send, AlertHour: alertHour})
+	c.Env = newSimulation(t, appliancetest.Config{SendMail: c.Send, AlertHour: appliancetest.AlertHour})
 	oak := c.StartBox("oak", "Oak Street", c.Net.AddMachine())
 	oak.CreateCircle("Henhouse", "ada")
 	for i, keeper := range keepers {
@@ -90,13 +52,13 @@ func newAlertEnv(t *testing.T, keepers ...string) *alertEnv {
 	return c
 }
 
-func sleepAlertHours(n float64) { time.Sleep(time.Duration(n * float64(alertHour))) }
+func sleepAlertHours(n float64) { time.Sleep(time.Duration(n * float64(appliancetest.AlertHour))) }
 
 // mustHaveEmails stops the test unless the user has received exactly one email for each of the
 // given strings, in order, with that string in its subject.
 func (e *alertEnv) mustHaveEmails(login string, subjects ...string) {
 	e.T.Helper()
-	if got := e.emailsTo(login); !slices.EqualFunc(got, subjects, func(l mail.Message, s string) bool { return strings.Contains(l.Subject, s) }) {
+	if got := e.EmailsTo(login); !slices.EqualFunc(got, subjects, func(l mail.Message, s string) bool { return strings.Contains(l.Subject, s) }) {
 		e.T.Fatalf("%s has %+v; want %q", login, got, subjects)
 	}
 }
@@ -108,12 +70,12 @@ func TestAlert_LeaderlessHouseEmailsKeeperOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newAlertEnv(t, "bert")
 		oak, mill := c.Boxes()[0], c.Boxes()[1]
-		c.setDown(true)
+		c.SetDown(true)
 		mill.Destroy()
-		c.WaitUntil("the page tells of mail that is not sent", 5*alertHour, func() bool {
-			return oak.Core().Alerts.DeliveryFailure(c.accountIDs["ada"]) == errMailServerDown
+		c.WaitUntil("the page tells of mail that is not sent", 5*appliancetest.AlertHour, func() bool {
+			return oak.Core().Alerts.DeliveryFailure(c.accountIDs["ada"]) == appliancetest.ErrMailServerDown
 		})
-		c.setDown(false)
+		c.SetDown(false)
 		sleepAlertHours(1)
 		c.mustHaveEmails("ada", "Mill Lane isn’t responding")
 		oak.Stop()

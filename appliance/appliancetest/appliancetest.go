@@ -52,7 +52,7 @@ import (
 type Config struct {
 	// Features returns the features of a box at every start. It is required. A test program links only
 	// the features that it names here, so changes to other features do not rerun it.
-	Features func(*Box) core.FeatureList
+	Features FeatureFunc
 
 	NetworkConfig      p2ptest.Config // behavior of the simulated network
 	SecondVoterDelay   time.Duration  // passed to each Raft node; see [raftnode.Config]; 0 means 5 seconds

@@ -57,27 +57,27 @@ func auditEvents(t *testing.T, b *appliancetest.Box) (list []string) {
 func TestAudit_TellsUserWhatTheSocketDidInTheirName(t *testing.T) {
 	testtier.LongOnly(t)
 	withAuditedBox(t, appliancetest.Config{}, func(t *testing.T, _ *appliancetest.Env, b *appliancetest.Box) {
-		ben := newDataUser(t, b, "ben")
-		ben.call("POST /v1/accounts/ben/devices", `{"label":"own phone"}`).WantStatus(200)
-		ben.call("GET /v1/spaces/ben/tree", "").WantStatus(200)
-		ben.call("POST /v1/buckets", `{"name":"bens-bucket"}`).WantStatus(200)
-		ben.call("POST /v1/services/bens-wiki", "{}").WantStatus(200)
-		atSocket(t, b, fileapi.ListAccountFiles, fileapi.AccountFileRequest{Login: "ada"})
-		atSocket(t, b, boxapi.AddAppPassword, boxapi.AddAppPasswordRequest{Login: "ada", Label: "keeper's own"})
+		ben := appliancetest.NewAPIUser(t, b, "ben")
+		ben.Call("POST /v1/accounts/ben/devices", `{"label":"own phone"}`).WantStatus(200)
+		ben.Call("GET /v1/spaces/ben/tree", "").WantStatus(200)
+		ben.Call("POST /v1/buckets", `{"name":"bens-bucket"}`).WantStatus(200)
+		ben.Call("POST /v1/services/bens-wiki", "{}").WantStatus(200)
+		appliancetest.AtSocket(t, b, fileapi.ListAccountFiles, fileapi.AccountFileRequest{Login: "ada"})
+		appliancetest.AtSocket(t, b, boxapi.AddAppPassword, boxapi.AddAppPasswordRequest{Login: "ada", Label: "keeper's own"})
 		if time.Sleep(time.Second); len(auditEvents(t, b)) > 0 {
 			t.Fatalf("users acted for themselves, but the log has %q", auditEvents(t, b))
 		}
 
 		for range 200 {
-			atSocket(t, b, fileapi.ListSpaceFiles, fileapi.SpaceFileRequest{Space: "ben"})
+			appliancetest.AtSocket(t, b, fileapi.ListSpaceFiles, fileapi.SpaceFileRequest{Space: "ben"})
 		}
-		atSocket(t, b, fileapi.ListSpaceFiles, fileapi.SpaceFileRequest{Space: "bens-bucket"})
-		atSocket(t, b, importapi.ListPhotos, fileapi.SpaceRequest{Space: "ben"})
-		atSocket(t, b, boxapi.AddAppPassword, boxapi.AddAppPasswordRequest{Login: "ben", Label: "<b>spy</b>"})
-		atSocket(t, b, bucketapi.CreateAccessKey, bucketapi.AccessKeyRequest{Bucket: "bens-bucket", Label: "spy key"})
-		atSocket(t, b, serviceapi.AddRunnerToken, serviceapi.RunnerTokenRequest{Service: "bens-wiki", As: "ben", Label: "spy runner"})
-		atSocket(t, b, serviceapi.ResetClientSecret, serviceapi.ServiceRequest{Service: "bens-wiki", As: "ben"})
-		atSocket(t, b, bucketapi.SetBucketRole, bucketapi.BucketMemberRequest{BucketRequest: bucketapi.BucketRequest{Bucket: "bens-bucket"}, Login: "ada", Role: "read"})
+		appliancetest.AtSocket(t, b, fileapi.ListSpaceFiles, fileapi.SpaceFileRequest{Space: "bens-bucket"})
+		appliancetest.AtSocket(t, b, importapi.ListPhotos, fileapi.SpaceRequest{Space: "ben"})
+		appliancetest.AtSocket(t, b, boxapi.AddAppPassword, boxapi.AddAppPasswordRequest{Login: "ben", Label: "<b>spy</b>"})
+		appliancetest.AtSocket(t, b, bucketapi.CreateAccessKey, bucketapi.AccessKeyRequest{Bucket: "bens-bucket", Label: "spy key"})
+		appliancetest.AtSocket(t, b, serviceapi.AddRunnerToken, serviceapi.RunnerTokenRequest{Service: "bens-wiki", As: "ben", Label: "spy runner"})
+		appliancetest.AtSocket(t, b, serviceapi.ResetClientSecret, serviceapi.ServiceRequest{Service: "bens-wiki", As: "ben"})
+		appliancetest.AtSocket(t, b, bucketapi.SetBucketRole, bucketapi.BucketMemberRequest{BucketRequest: bucketapi.BucketRequest{Bucket: "bens-bucket"}, Login: "ada", Role: "read"})
 		time.Sleep(time.Second)
 		want := []string{"access ben", "access-key ben", "app-password ben", "client-secret ben", "export ben", "files ben", "import ben", "runner-token ben"}
 		if got := auditEvents(t, b); !slices.Equal(got, want) {
@@ -105,7 +105,7 @@ func TestAudit_TellsUserWhatTheSocketDidInTheirName(t *testing.T) {
 		browser.Get("/me/security").WantText("@audit.all-revoked")
 
 		time.Sleep(time.Second)
-		atSocket(t, b, boxapi.AddAppPassword, boxapi.AddAppPasswordRequest{Login: "ben", Label: "unseen"})
+		appliancetest.AtSocket(t, b, boxapi.AddAppPassword, boxapi.AddAppPasswordRequest{Login: "ben", Label: "unseen"})
 		activity.Submit("@audit.dismiss").WantText("@audit.app-password").WantNo("@audit.files")
 		browser.Get("/me/security").WantText("@audit.files")
 	})
@@ -115,23 +115,25 @@ func TestAudit_RecordsEveryWayToRead(t *testing.T) {
 	testtier.LongOnly(t)
 	withAuditedBox(t, appliancetest.Config{}, func(t *testing.T, _ *appliancetest.Env, b *appliancetest.Box) {
 		b.MustWrite("ben", "/a.txt", []byte("a"))
-		newDataUser(t, b, "ben").call("PUT /v1/sites/eggs", oneFileSite("eggs")).WantStatus(200)
+		appliancetest.NewAPIUser(t, b, "ben").Call("PUT /v1/sites/eggs", oneFileSite("eggs")).WantStatus(200)
 		browser := b.LoggedInBrowser("ben")
 		for _, c := range []struct {
 			want string
 			run  func()
 		}{
-			{"@audit.files", func() { atSocket(t, b, fileapi.ListAccountFiles, fileapi.AccountFileRequest{Login: "ben"}) }},
-			{"@audit.files", func() { atSocket(t, b, fileapi.ListBursts, fileapi.PathRequest{Space: "ben"}) }},
 			{"@audit.files", func() {
-				file := atSocket(t, b, api.Op[fileapi.SpaceFileRequest, http.Handler](fileapi.ReadSpaceFile), fileapi.SpaceFileRequest{Space: "ben", FileQuery: fileapi.FileQuery{Path: "/a.txt"}})
+				appliancetest.AtSocket(t, b, fileapi.ListAccountFiles, fileapi.AccountFileRequest{Login: "ben"})
+			}},
+			{"@audit.files", func() { appliancetest.AtSocket(t, b, fileapi.ListBursts, fileapi.PathRequest{Space: "ben"}) }},
+			{"@audit.files", func() {
+				file := appliancetest.AtSocket(t, b, api.Op[fileapi.SpaceFileRequest, http.Handler](fileapi.ReadSpaceFile), fileapi.SpaceFileRequest{Space: "ben", FileQuery: fileapi.FileQuery{Path: "/a.txt"}})
 				file.ServeHTTP(httptest.NewRecorder(), nil)
 			}},
 			{"@audit.export", func() {
-				atSocket(t, b, api.Op[siteapi.SitePageRequest, http.Handler](siteapi.GetSitePage), siteapi.SitePageRequest{Site: "eggs"})
+				appliancetest.AtSocket(t, b, api.Op[siteapi.SitePageRequest, http.Handler](siteapi.GetSitePage), siteapi.SitePageRequest{Site: "eggs"})
 			}},
 			{"@audit.access", func() {
-				atSocket(t, b, siteapi.SetSiteAudience, siteapi.SetAudienceRequest{Site: "eggs", Audience: "everybody"})
+				appliancetest.AtSocket(t, b, siteapi.SetSiteAudience, siteapi.SetAudienceRequest{Site: "eggs", Audience: "everybody"})
 			}},
 		} {
 			c.run()
@@ -147,13 +149,13 @@ func TestAudit_RecordsEveryWayToRead(t *testing.T) {
 func TestAudit_CannotFloodTheEventLog(t *testing.T) {
 	testtier.LongOnly(t)
 	withAuditedBox(t, appliancetest.Config{}, func(t *testing.T, _ *appliancetest.Env, b *appliancetest.Box) {
-		atSocket(t, b, bucketapi.CreateAccessKey, bucketapi.AccessKeyRequest{As: "ben", Label: "the one that stays"})
+		appliancetest.AtSocket(t, b, bucketapi.CreateAccessKey, bucketapi.AccessKeyRequest{As: "ben", Label: "the one that stays"})
 		for i := range audit.MaxEvents + 20 {
 			time.Sleep(time.Second)
-			key := atSocket(t, b, bucketapi.CreateAccessKey, bucketapi.AccessKeyRequest{As: "ben", Label: fmt.Sprint("decoy ", i)})
-			atSocket(t, b, bucketapi.RevokeAccessKey, bucketapi.RevokeAccessKeyRequest{ID: key.ID})
+			key := appliancetest.AtSocket(t, b, bucketapi.CreateAccessKey, bucketapi.AccessKeyRequest{As: "ben", Label: fmt.Sprint("decoy ", i)})
+			appliancetest.AtSocket(t, b, bucketapi.RevokeAccessKey, bucketapi.RevokeAccessKeyRequest{ID: key.ID})
 		}
-		atSocket(t, b, fileapi.ListSpaceFiles, fileapi.SpaceFileRequest{Space: "ben"})
+		appliancetest.AtSocket(t, b, fileapi.ListSpaceFiles, fileapi.SpaceFileRequest{Space: "ben"})
 		time.Sleep(time.Second)
 		if got := auditEvents(t, b); len(got) != audit.MaxEvents+1 || !slices.Contains(got, "files ben") {
 			t.Errorf("%d events, ending in %q", len(got), got[len(got)-1])
@@ -165,18 +167,18 @@ func TestAudit_CannotFloodTheEventLog(t *testing.T) {
 // Whoever resets the password can log in and dismiss the notice. The user needs a second reset.
 func TestAudit_ListsCredentialsSinceTheFirstReset(t *testing.T) {
 	withAuditedBox(t, appliancetest.Config{}, func(t *testing.T, _ *appliancetest.Env, b *appliancetest.Box) {
-		password, ben := appliancetest.PasswordFor("ben"), newDataUser(t, b, "ben")
-		ben.call("POST /v1/accounts/ben/devices", `{"label":"own phone"}`).WantStatus(200)
-		atSocket(t, b, boxapi.SetPassword, boxapi.SetPasswordRequest{Login: "ben", Password: password})
-		ben.call("POST /v1/accounts/ben/devices", `{"label":"spy phone"}`).WantStatus(200)
-		ben.call("POST /v1/access-keys", `{"label":"spy key"}`).WantStatus(200)
-		must(t, b.Circle().AddPasskey(t.Context(), circlestate.AddPasskey{Account: ben.id, Passkey: circlestate.Passkey{ID: make([]byte, 16), Name: "spy passkey", PublicKey: []byte{1}}}))
+		password, ben := appliancetest.PasswordFor("ben"), appliancetest.NewAPIUser(t, b, "ben")
+		ben.Call("POST /v1/accounts/ben/devices", `{"label":"own phone"}`).WantStatus(200)
+		appliancetest.AtSocket(t, b, boxapi.SetPassword, boxapi.SetPasswordRequest{Login: "ben", Password: password})
+		ben.Call("POST /v1/accounts/ben/devices", `{"label":"spy phone"}`).WantStatus(200)
+		ben.Call("POST /v1/access-keys", `{"label":"spy key"}`).WantStatus(200)
+		must(t, b.Circle().AddPasskey(t.Context(), circlestate.AddPasskey{Account: ben.ID, Passkey: circlestate.Passkey{ID: make([]byte, 16), Name: "spy passkey", PublicKey: []byte{1}}}))
 		b.LoggedInBrowser("ben").Get("/me/security").Submit("@audit.dismiss").WantNo("@audit.reset")
 		b.LoggedInBrowser("ben").Get("/me/security").WantText("@audit.reset.known", "@me.password")
 		b.NewBrowser().PostForm("/login", "login", "ben", "password", password).WantText("@audit.reset.warning|n=3", "spy phone")
 
 		time.Sleep(time.Second)
-		code, err := b.Authenticator().IssueCode(account.PurposePasswordReset, ben.id, newDataUser(t, b, "ada").id, time.Hour)
+		code, err := b.Authenticator().IssueCode(account.PurposePasswordReset, ben.ID, appliancetest.NewAPIUser(t, b, "ada").ID, time.Hour)
 		must(t, err)
 		_, err = b.Circle().ResetPasswordWithCode(t.Context(), code, password)
 		must(t, err)
@@ -196,23 +198,23 @@ func TestAudit_ListsCredentialsSinceTheFirstReset(t *testing.T) {
 
 func TestAudit_DeliversAfterAnOutage(t *testing.T) {
 	testtier.LongOnly(t)
-	var mails fakeMailServer
-	withAuditedBox(t, appliancetest.Config{SendMail: mails.send}, func(t *testing.T, env *appliancetest.Env, oak *appliancetest.Box) {
+	var mails appliancetest.FakeMailServer
+	withAuditedBox(t, appliancetest.Config{SendMail: mails.Send}, func(t *testing.T, env *appliancetest.Env, oak *appliancetest.Box) {
 		mill, hill := env.StartBox("mill", "Mill Lane", env.Net.AddMachine()), env.StartBox("hill", "Hill Top", env.Net.AddMachine())
 		mill.Join(oak, "bert")
 		hill.Join(oak, "carl")
 		env.WaitForReplication(3, 5*time.Minute)
-		ben := newDataUser(t, oak, "ben").id
-		must(t, oak.Core().Alerts.SetMailServer(t.Context(), newDataUser(t, oak, "ada").id, mail.Server{Host: "smtp.example.org", FromAddress: "box@example.org"}))
+		ben := appliancetest.NewAPIUser(t, oak, "ben").ID
+		must(t, oak.Core().Alerts.SetMailServer(t.Context(), appliancetest.NewAPIUser(t, oak, "ada").ID, mail.Server{Host: "smtp.example.org", FromAddress: "box@example.org"}))
 		must(t, oak.Core().Alerts.SetEmailAddress(t.Context(), ben, "ben@example.org"))
 		oak.MustWrite("ben", "/a.txt", []byte("a"))
 		env.WaitSettled()
 		mill.Stop()
 		hill.Stop()
-		mails.setDown(true)
+		mails.SetDown(true)
 		time.Sleep(time.Minute)
 
-		if list := atSocket(t, oak, fileapi.ListSpaceFiles, fileapi.SpaceFileRequest{Space: "ben", FileQuery: fileapi.FileQuery{FailsFast: true}}); len(list) != 1 {
+		if list := appliancetest.AtSocket(t, oak, fileapi.ListSpaceFiles, fileapi.SpaceFileRequest{Space: "ben", FileQuery: fileapi.FileQuery{FailsFast: true}}); len(list) != 1 {
 			t.Errorf("export without other houses: %+v", list)
 		}
 		oak.Crash()
@@ -223,11 +225,11 @@ func TestAudit_DeliversAfterAnOutage(t *testing.T) {
 		hill.Start()
 		env.WaitUntil("the event arrives", 5*time.Minute, func() bool { return len(auditEvents(t, mill)) > 0 })
 		mill.LoggedInBrowser("bert").Get("/circle/log").WantText("@diary.logged-late")
-		mails.setDown(false)
-		env.WaitUntil("the email is sent", 20*time.Minute, func() bool { return len(mails.emailsTo("ben")) > 0 })
+		mails.SetDown(false)
+		env.WaitUntil("the email is sent", 20*time.Minute, func() bool { return len(mails.EmailsTo("ben")) > 0 })
 		oak.Destroy()
 		mill.LoggedInBrowser("ben").WaitForText("/", "@audit.files")
-		if sent := mails.emailsTo("ben"); len(sent) != 1 || !strings.Contains(sent[0].Text, "Oak Street") || len(auditEvents(t, mill)) != 1 {
+		if sent := mails.EmailsTo("ben"); len(sent) != 1 || !strings.Contains(sent[0].Text, "Oak Street") || len(auditEvents(t, mill)) != 1 {
 			t.Errorf("emails %+v, events %q", sent, auditEvents(t, mill))
 		}
 	})

@@ -13,14 +13,14 @@ import (
 )
 
 func TestBalance_AddedHousesTakeTheirShare(t *testing.T) {
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
 		for i := range 6 {
-			c.oak.AddAccount(fmt.Sprint("guest", i))
-			c.oak.MustWrite(fmt.Sprint("guest", i), "/a.txt", []byte("kept"))
+			c.Oak.AddAccount(fmt.Sprint("guest", i))
+			c.Oak.MustWrite(fmt.Sprint("guest", i), "/a.txt", []byte("kept"))
 		}
 		c.WaitForReplication(3, 5*time.Minute)
-		c.StartBox("pond", "Pond Way", c.Net.AddMachine()).Join(c.oak, "dora")
-		c.StartBox("dale", "Dale Farm", c.Net.AddMachine()).Join(c.oak, "emil")
+		c.StartBox("pond", "Pond Way", c.Net.AddMachine()).Join(c.Oak, "dora")
+		c.StartBox("dale", "Dale Farm", c.Net.AddMachine()).Join(c.Oak, "emil")
 		time.Sleep(time.Minute) // lets the new keepers' spaces replicate
 		var spacesPerBox []int
 		c.WaitUntil("the load is even", 30*time.Minute, func() bool {
@@ -33,7 +33,7 @@ func TestBalance_AddedHousesTakeTheirShare(t *testing.T) {
 			return 2*slices.Max(spacesPerBox) <= 3*slices.Min(spacesPerBox)
 		})
 		for i := range 6 {
-			c.hill.MustHaveFile(fmt.Sprint("guest", i), "/a.txt", []byte("kept"))
+			c.Hill.MustHaveFile(fmt.Sprint("guest", i), "/a.txt", []byte("kept"))
 		}
 		t.Logf("the boxes hold %v spaces", spacesPerBox)
 	})

@@ -7,6 +7,9 @@ import (
 	"net/http"
 	"net/http/cookiejar"
 	"net/netip"
+	"path"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -74,6 +77,20 @@ func (br *Browser) WaitForText(path, text string) (page pagetest.Response) {
 		br.T.Fatalf("timed out waiting for %q in %v", text, page)
 	}
 	return page
+}
+
+// WantPhotoGrid checks the sorted names of the JPEG photos on a page, without their extensions.
+func (br *Browser) WantPhotoGrid(address, want string) {
+	br.T.Helper()
+	time.Sleep(time.Minute) // the box reads the photos
+	var names []string
+	for _, part := range strings.Split(br.Get(address).Body, `href="/photo/`)[1:] {
+		file, _, _ := strings.Cut(part, ".jpg")
+		names = append(names, path.Base(file))
+	}
+	if got := strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), " "); got != want {
+		br.T.Errorf("%s sees %q at %s, want %q", br.Login, got, address, want)
+	}
 }
 
 // pipeListener is the in-memory listener for the web UI or the API of a box. Its connections are

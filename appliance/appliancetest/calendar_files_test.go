@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/calendars/organizer"
 )
 
 func TestContacts_CannotBeDestroyedThroughWebDAVOrFilesPage(t *testing.T) {
@@ -31,5 +32,25 @@ func TestContacts_CannotBeDestroyedThroughWebDAVOrFilesPage(t *testing.T) {
 		}
 		browser.PostForm("/files/zoe/?do=replace", "new", "other", "old", file[1:]).WantText("@trouble.calendar-invalid.what")
 		box.MustHaveFile("zoe", file, card)
+	})
+}
+
+func TestCalendarFolders_CannotBePublishedOrDeleted(t *testing.T) {
+	appliancetest.WithWebEnv(t, testFeatures, func(t *testing.T, w *appliancetest.Env) {
+		ada := appliancetest.StartBoxWithCircle(w, "oak", "Oak Street", "Henhouse", "ada", w.Net.AddMachine()).LoggedInBrowser("ada")
+		for folder, link := range map[string]string{"Calendars": `href="/calendar">Open Calendar`, "Contacts": `href="/contacts">Open Contacts`} {
+			folderPath, publishLink := "/files/ada/"+folder, "/sites/new?folder=%2F"+folder
+			ada.PostForm("/files/ada?do=mkdir", "folder", folder)
+			ada.Get(folderPath).WantText("@sites.folder") // an empty folder is an ordinary one
+			ada.PostForm(folderPath+"?do=mkdir", "folder", organizer.DefaultCollectionName)
+			for _, listing := range []string{"/files/ada", folderPath, folderPath + "/" + organizer.DefaultCollectionName} {
+				ada.Get(listing).WantNo(publishLink)
+			}
+			p := ada.PostForm(folderPath + "?do=remove").WantText("all your devices")
+			p.Matches(`(?s)<h1>(Can’t delete this here)</h1>.*` + link)
+			if p.StatusCode != http.StatusForbidden {
+				t.Errorf("deleting %s has status %d", folder, p.StatusCode)
+			}
+		}
 	})
 }

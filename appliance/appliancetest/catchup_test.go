@@ -54,7 +54,7 @@ func (l listingRequest) send(robin *appliancetest.Browser) listingResponse {
 	r, _ := http.NewRequest(l.method, "http://localhost"+l.path, nil) // the method and the URL are valid
 	r.Header.Set("Depth", "1")
 	r.Header.Set("User-Agent", l.userAgent)
-	r.Header.Set("Authorization", robinBasicAuth())
+	r.Header.Set("Authorization", appliancetest.RobinBasicAuth())
 	response, err := client.Do(r)
 	if err != nil {
 		return listingResponse{body: err.Error()}
@@ -81,14 +81,14 @@ func checkListingsHave(t *testing.T, robin *appliancetest.Browser, name string, 
 }
 
 func TestRestart_ListingsHaveWhatTheBoxMissed(t *testing.T) {
-	withWebCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, mill, oak := v.t, boxes[0], boxes[1]
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna", "bela", "cleo"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, mill, oak := v.T, boxes[0], boxes[1]
 		robin := oak.LoggedInBrowser("robin")
 		time.Sleep(10 * time.Second) // the circle state has nothing left to apply, so the restart does not wait for it
 		oak.Crash()
 		time.Sleep(10 * time.Second)
 		mill.MustWrite("robin", "/missed.txt", []byte("missed"))
-		_, err := albumsOf(mill).CreateAlbum(t.Context(), mustAccountID(t, mill, "robin"), album.CreateOptions{Title: "Summer"})
+		_, err := albumsOf(mill).CreateAlbum(t.Context(), appliancetest.MustAccountID(t, mill, "robin"), album.CreateOptions{Title: "Summer"})
 		must(t, err)
 		time.AfterFunc(time.Second, func() { oak.Machine.SetUnplugged(false) }) // the box needs a moment to reach the others
 		oak.Start()
@@ -110,8 +110,8 @@ func TestRestart_BoxAloneSoonListsWhatItAcknowledged(t *testing.T) {
 			if len(keepers) != 3 {
 				testtier.LongOnly(t)
 			}
-			withWebCircle(t, keepers, func(v webCircleEnv, boxes []*appliancetest.Box) {
-				t, survivor := v.t, boxes[len(boxes)-1]
+			appliancetest.WithWebCircle(t, testFeatures, keepers, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+				t, survivor := v.T, boxes[len(boxes)-1]
 				robin := survivor.LoggedInBrowser("robin")
 				time.Sleep(10 * time.Second)
 				survivor.MustWrite("robin", "/last.txt", []byte("last"))
@@ -125,7 +125,7 @@ func TestRestart_BoxAloneSoonListsWhatItAcknowledged(t *testing.T) {
 				survivor.Start()
 				started := time.Now()
 				checkListingsHave(t, robin, "last.txt", pageListing, davListing, apiListing, socketListing, phoneListing)
-				robin.Do("GET", "/dav/robin/last.txt", nil, "Authorization", basicAuth("robin", appPassword)).WantStatus(http.StatusOK)
+				robin.Do("GET", "/dav/robin/last.txt", nil, "Authorization", appliancetest.BasicAuth("robin", appPassword)).WantStatus(http.StatusOK)
 				if waited := time.Since(started); waited > 5*time.Second {
 					t.Errorf("the listings took %v", waited)
 				}
@@ -136,8 +136,8 @@ func TestRestart_BoxAloneSoonListsWhatItAcknowledged(t *testing.T) {
 
 func TestReconnect_NoListingLooksCompleteDuringALongCatchUp(t *testing.T) {
 	testtier.LongOnly(t)
-	withWebCircle(t, []string{"anna", "bela"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, mill := v.t, boxes[0]
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna", "bela"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, mill := v.T, boxes[0]
 		router := v.Net.AddRouter(p2ptest.FullCone)
 		elm := v.StartBox("elm", "Elm Lane", router.AddMachine())
 		elm.Join(mill, "cleo")
@@ -146,7 +146,7 @@ func TestReconnect_NoListingLooksCompleteDuringALongCatchUp(t *testing.T) {
 		router.SetUnplugged(true)
 		time.Sleep(20 * time.Second)
 		for i := range 250 { // the log holds such small files itself, so it is slow to arrive
-			mill.MustWrite("robin", fmt.Sprintf("/%d.bin", i), randomBytes(byte(i), 15_000))
+			mill.MustWrite("robin", fmt.Sprintf("/%d.bin", i), appliancetest.RandomBytes(byte(i), 15_000))
 		}
 		mill.MustWrite("robin", "/missed.txt", []byte("missed"))
 		router.LimitBandwidth(0, 400e3, 32<<10)
@@ -181,14 +181,14 @@ func TestReconnect_NoListingLooksCompleteDuringALongCatchUp(t *testing.T) {
 
 func TestDAV_MarksAlbumsOfAPartitionedBoxAsStale(t *testing.T) {
 	testtier.LongOnly(t)
-	withWebCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, oak := v.t, boxes[1]
-		_, err := albumsOf(oak).CreateAlbum(t.Context(), mustAccountID(t, oak, "robin"), album.CreateOptions{Title: "Summer"})
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna", "bela", "cleo"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, oak := v.T, boxes[1]
+		_, err := albumsOf(oak).CreateAlbum(t.Context(), appliancetest.MustAccountID(t, oak, "robin"), album.CreateOptions{Title: "Summer"})
 		must(t, err)
 		v.WaitSettled()
 		oak.Machine.SetUnplugged(true)
 		time.Sleep(20 * time.Second)
-		header := []string{"Authorization", robinBasicAuth(), "Depth", "1"}
+		header := []string{"Authorization", appliancetest.RobinBasicAuth(), "Depth", "1"}
 		oak.NewBrowser().Do("PROPFIND", "/dav/Summer/", nil, header...).WantStatus(http.StatusMultiStatus).WantHeader("Redhen-Stale", "1")
 		oak.NewBrowser().Do("PROPFIND", "/dav/Summer/", nil, append(header, "Redhen-Fresh", "required")...).WantStatus(http.StatusServiceUnavailable)
 	})

@@ -103,7 +103,7 @@ func (d *savedDisks) simulateDay(w *appliancetest.Env, day byte) {
 	oak := w.Boxes()[0]
 	write := func(into map[string][]byte, size int) {
 		name := fmt.Sprintf("/%s %d %d", markerUser, day, size)
-		into[name] = randomBytes(day, size)
+		into[name] = appliancetest.RandomBytes(day, size)
 		oak.MustWrite(markerUser, name, into[name])
 	}
 	w.WaitForReplication(d.boxCount, 5*time.Minute)
@@ -206,7 +206,7 @@ func (c damageCase) checkInitialBehavior(t *testing.T, b *appliancetest.Box) map
 	read, readErr := countReadableFiles(t, b, files)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	after := randomBytes(9, 70_000)
+	after := appliancetest.RandomBytes(9, 70_000)
 	_, writeErr := b.TryWrite(ctx, markerUser, "/after", after)
 	if got, want := corrupt.ObservedAvailability(read, len(files), writeErr == nil), c.row.Expectations[c.situation].Availability; !want.MatchesObserved(got) {
 		t.Errorf("works: %s; the table has %s\nreading: %v\nwriting: %v", got, want, readErr, writeErr)
@@ -227,7 +227,7 @@ func (c damageCase) mustReportFaults(t *testing.T, b *appliancetest.Box) {
 	var err error
 	for range 72 {
 		time.Sleep(5 * time.Second) // simulated time
-		if err = c.row.Expectations[c.situation].CheckFaults(reportedFaults(t, b), c.situation.BaselineFaults()...); err == nil {
+		if err = c.row.Expectations[c.situation].CheckFaults(appliancetest.ReportedFaults(t, b), c.situation.BaselineFaults()...); err == nil {
 			return
 		}
 	}

@@ -175,10 +175,10 @@ func (d *decade) compareAccess(c *decadeCircle, h *decadeHouse) (err error) {
 	}
 	want(d.link.name, d.link.works(h.Box), !c.isSplitOff)
 	for _, login := range []string{"robin", "otto", ""} {
-		r := sendClientRequest(h.Box, http.MethodGet, "/dav/robin"+linkedPath, "", stateIf(login != "", basicAuth(login, appliancetest.PasswordFor(login))))
+		r := appliancetest.SendClientRequest(h.Box, http.MethodGet, "/dav/robin"+linkedPath, "", stateIf(login != "", appliancetest.BasicAuth(login, appliancetest.PasswordFor(login))))
 		want(fmt.Sprintf("WebDAV as %q", login), r.Body == string(c.library[linkedPath]), login == "robin")
 	}
-	for _, s := range readCircleState(d.t, h.Box, circlestate.View.Spaces) {
+	for _, s := range appliancetest.ReadCircleState(d.t, h.Box, circlestate.View.Spaces) {
 		isShared := slices.Contains(d.sharedSpaces(), s.ID)
 		for _, login := range []string{"sam", "robin", "kim", "vera", "otto", h.KeeperLogin} {
 			// By default, everyone in the circle may visit a site.
@@ -190,7 +190,7 @@ func (d *decade) compareAccess(c *decadeCircle, h *decadeHouse) (err error) {
 }
 
 func (d *decade) canOpen(h *decadeHouse, s circlestate.Space, login string) bool {
-	user := mustAccountID(d.t, h.Box, login)
+	user := appliancetest.MustAccountID(d.t, h.Box, login)
 	if s.Site != nil { // members who may only visit a site or a service cannot open its files
 		site, err := sitesOf(h).WithServices().ByName(s.Name)
 		return err == nil && site.IsVisibleTo(user)
@@ -278,7 +278,7 @@ func (c *decadeCircle) statusProblems(r status.Report, holders map[string][]stri
 // chunks on their disk. It does not rely on what the boxes report. fewest is the least such number.
 func (d *decade) findCopies(c *decadeCircle) (holders map[string][]string, fewest int) {
 	holders, fewest = map[string][]string{}, len(c.houses)
-	for _, s := range readCircleState(d.t, c.houses[0].Box, circlestate.View.Spaces) {
+	for _, s := range appliancetest.ReadCircleState(d.t, c.houses[0].Box, circlestate.View.Spaces) {
 		var newest uint64
 		var current []*decadeHouse
 		for _, h := range c.houses {

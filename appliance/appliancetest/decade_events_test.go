@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/backups/backupstest"
+	"redhen/appliance/feature/merges/mergestest"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/fsm/datakind"
@@ -36,7 +38,7 @@ var decadeEvents = []struct {
 }
 
 func (d *decade) giveBox() {
-	gift := prepareGift(d.t, d.anyHouse().Box, true)
+	gift := appliancetest.PrepareGift(d.t, d.anyHouse().Box, true)
 	d.diskBytes[gift.FirstBootSettings.BoxName] = smallCardBytes
 	b := d.StartBoxFromSDCard(gift.FirstBootSettings, d.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
 	d.houses = append(d.houses, &decadeHouse{Box: b, id: b.ID(), isBehindNAT: true})
@@ -60,7 +62,7 @@ func (d *decade) replaceRouter() {
 		if time.Sleep(20 * time.Second); h.IsOpen() {
 			d.t.Fatal("the box was unlocked behind an unknown router")
 		}
-		must(d.t, friend.Core().DiskLock.Approve(mustAccountID(d.t, friend.Box, friend.KeeperLogin), h.id))
+		must(d.t, friend.Core().DiskLock.Approve(appliancetest.MustAccountID(d.t, friend.Box, friend.KeeperLogin), h.id))
 	}
 	d.waitUntilOpen(&d.decadeCircle)
 	d.checkStatus(&d.decadeCircle, d.possibleCopies(&d.decadeCircle))
@@ -98,7 +100,7 @@ func (d *decade) rewindRansomware() {
 		if method == http.MethodPut {
 			body = d.randomContent(30_000)
 		}
-		r := h.NewBrowser().Do(method, "/dav/robin"+path, bytes.NewReader(body), "Authorization", basicAuth("robin", password), "Destination", "/dav/robin"+path+".locked")
+		r := h.NewBrowser().Do(method, "/dav/robin"+path, bytes.NewReader(body), "Authorization", appliancetest.BasicAuth("robin", password), "Destination", "/dav/robin"+path+".locked")
 		if r.StatusCode/100 != 2 {
 			d.t.Fatalf("%s %s: %v", method, path, r)
 		}
@@ -130,13 +132,13 @@ func (d *decade) inheritBox(h *decadeHouse) {
 	d.log("dora inherits", h.Name)
 	ctx, at := d.t.Context(), d.pick(d.houses, func(other *decadeHouse) bool { return other != h })
 	at.AddAccount("dora")
-	heir := mustAccountID(d.t, at.Box, "dora")
+	heir := appliancetest.MustAccountID(d.t, at.Box, "dora")
 	_, err := handoverManagerOf(at).ClaimInheritance(ctx, heir, h.id, appliancetest.PasswordFor("dora"))
 	must(d.t, err)
 	state, err := handoverManagerOf(at).State()
 	must(d.t, err)
 	d.collectSignatures(h, func(keeper, password string) (int, error) {
-		return handoverManagerOf(at).Sign(ctx, mustAccountID(d.t, at.Box, keeper), state.PendingTransfers[0].ID, password)
+		return handoverManagerOf(at).Sign(ctx, appliancetest.MustAccountID(d.t, at.Box, keeper), state.PendingTransfers[0].ID, password)
 	})
 	d.passTime(year / 4)
 	d.working("dora's box", func(b *appliancetest.Box) bool { box, _ := b.Circle().Roster().Box(h.id); return box.KeeperID == heir })
@@ -201,7 +203,7 @@ func (d *decade) stealBox() {
 	h.AddAccount("eve")
 	_, password, err := h.Circle().AddAppPassword(ctx, "robin", "Burner")
 	must(d.t, err)
-	token, _, err := h.Authenticator().IssueSession(mustAccountID(d.t, h.Box, "robin"))
+	token, _, err := h.Authenticator().IssueSession(appliancetest.MustAccountID(d.t, h.Box, "robin"))
 	must(d.t, err)
 	link, linkHash := d.createLink(h, "the thief's link")
 	session := d.working("the thief's session", func(b *appliancetest.Box) bool { return worksIf(b.Authenticator().VerifySession(token)) != "" })
@@ -209,7 +211,7 @@ func (d *decade) stealBox() {
 
 	d.dropHouse(h)
 	at := d.anyHouse()
-	rewritten := readCircleState(d.t, at.Box, h.kindsOfWrittenValues)
+	rewritten := appliancetest.ReadCircleState(d.t, at.Box, h.kindsOfWrittenValues)
 	d.collectSignatures(h, func(keeper, password string) (int, error) {
 		return at.Circle().DeclareStolen(ctx, h.Name, "", keeper, password)
 	})
@@ -270,7 +272,7 @@ func (d *decade) splitAndReunite() {
 	d.hasSplit = true
 	for _, id := range d.sharedSpaces() {
 		d.sam.box = h.Box
-		d.sam.propose(circlestate.Command{SetMember: &circlestate.SetMember{Space: id, Account: mustAccountID(d.t, h.Box, "vera")}})
+		d.sam.propose(circlestate.Command{SetMember: &circlestate.SetMember{Space: id, Account: appliancetest.MustAccountID(d.t, h.Box, "vera")}})
 	}
 	alone.members = []string{"kim"}
 	d.editLibrary(alone)
@@ -279,7 +281,7 @@ func (d *decade) splitAndReunite() {
 	d.passTime(year/4, alone)
 
 	target := d.pick(d.houses, (*decadeHouse).isPublic)
-	requestMerge(d.Env, h.Box, target.Box, target.CreateTicket(), "yes")
+	mergestest.RequestMerge(d.Env, h.Box, target.Box, target.CreateTicket(), "yes")
 	d.houses = append(d.houses, h)
 	d.waitUntil(h.Name+" is back", func() bool { return h.Circle().Roster().Circle() == target.Circle().Roster().Circle() })
 	alone.library[d.newestPath()] = d.library[d.newestPath()]
@@ -295,7 +297,7 @@ func (d *decade) splitAndReunite() {
 
 func (d *decade) splitOff(h *decadeHouse) *decadeCircle {
 	keeper := h.LoggedInBrowser(h.KeeperLogin)
-	must(d.t, splitManagerOf(h).CopyOneSidedData(d.t.Context(), []string{h.Name}, mustAccountID(d.t, h.Box, h.KeeperLogin), nil))
+	must(d.t, splitManagerOf(h).CopyOneSidedData(d.t.Context(), []string{h.Name}, appliancetest.MustAccountID(d.t, h.Box, h.KeeperLogin), nil))
 	keeper.WaitForText("/circle/part?box="+h.Name, "Both sides have everyone’s files.")
 	keeper.PostWithPassword("/circle/part", h.KeeperLogin, "box", h.Name)
 	keeper.WaitForText("/box/out", "@out.own")
@@ -322,10 +324,10 @@ func (d *decade) restoreCircle() {
 	d.checkHealed()
 	d.runBackup()
 	old, keeper := d.houses, d.pick(d.houses, d.hasLargeDisk)
-	destroyAll(d.Env)
-	request := asKeeper(keeper.KeeperLogin)
+	appliancetest.DestroyAll(d.Env)
+	request := backupstest.AsKeeper(keeper.KeeperLogin)
 	request.Place.BoxName, request.Place.HouseName = d.nextNames()
-	b := restoreOntoNewBox(d.t, d.Env, request.Place.BoxName, d.backup, request)
+	b := backupstest.RestoreOntoNewBox(d.t, d.Env, request.Place.BoxName, d.backup, request)
 	b.HouseName = request.Place.HouseName
 	d.houses = []*decadeHouse{{Box: b, id: b.ID(), isRestored: true}}
 	d.waitUntilOpen(&d.decadeCircle)

@@ -21,6 +21,7 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/core"
 	"redhen/appliance/feature/backups/backup"
+	"redhen/appliance/feature/backups/backupstest"
 	"redhen/appliance/feature/sharing/sharelink"
 	"redhen/appliance/files/space"
 	"redhen/appliance/health/facts"
@@ -108,7 +109,7 @@ type decade struct {
 	ended    []*datakind.Kind               // the credentials that Sam will create again
 	link     decadeAccess                   // a link of Robin's that never expires
 	revoked  []decadeAccess                 // must never work again
-	backup   backupDirectory
+	backup   backupstest.Directory
 	oldCodes []string // the backup codes that a thief or a split has exposed
 }
 
@@ -153,7 +154,7 @@ func (d *decade) createData(h *decadeHouse) {
 	}
 	var members []circlestate.SpaceMember
 	for _, login := range d.members {
-		members = append(members, circlestate.SpaceMember{Account: mustAccountID(d.t, h.Box, login), Permission: circlestate.PermissionView})
+		members = append(members, circlestate.SpaceMember{Account: appliancetest.MustAccountID(d.t, h.Box, login), Permission: circlestate.PermissionView})
 	}
 	d.sam = newSampleOwner(d.t, h.Box, "sam", members...).createSamples()
 	// The sample's own state also changes whenever the secret is encrypted for a new box.
@@ -169,7 +170,7 @@ func (d *decade) createData(h *decadeHouse) {
 	h.MustWrite("robin", linkedPath, []byte("shared for good"))
 	d.library[linkedPath] = []byte("shared for good")
 	d.link, _ = d.createLink(h, "Robin's link")
-	d.backup = addBackupDirectory(d.t, h.Box)
+	d.backup = backupstest.AddDirectory(d.t, h.Box)
 }
 
 func (d *decade) run() {
@@ -342,7 +343,7 @@ func (d *decade) editLibrary(c *decadeCircle) {
 
 // createLink creates a link to a file of Robin's that never expires.
 func (d *decade) createLink(h *decadeHouse, name string) (decadeAccess, sharelink.KeyHash) {
-	link, err := shareLinksOf(h).Create(d.t.Context(), mustAccountID(d.t, h.Box, "robin"), sharelink.CreateOptions{
+	link, err := shareLinksOf(h).Create(d.t.Context(), appliancetest.MustAccountID(d.t, h.Box, "robin"), sharelink.CreateOptions{
 		Space: "robin", Path: linkedPath, Settings: sharelink.Settings{AllowView: true, Lifetime: sharelink.NoExpiry},
 	})
 	must(d.t, err)
@@ -366,23 +367,23 @@ func (d *decade) renewCredentials() {
 // Exposed codes must not open the new backup.
 func (d *decade) runBackup() {
 	ctx, h := d.t.Context(), d.houses[0]
-	target, err := backupsOf(h).Find(d.backup.path)
+	target, err := backupsOf(h).Find(d.backup.Path)
 	must(d.t, err)
 	if i := slices.IndexFunc(d.houses, func(h *decadeHouse) bool { return h.id == target.Box }); i >= 0 {
 		h = d.houses[i]
 	} else {
-		_, err := backupsOf(h).Add(ctx, backup.Target{Kind: backup.Directory, Path: d.backup.path})
+		_, err := backupsOf(h).Add(ctx, backup.Target{Kind: backup.Directory, Path: d.backup.Path})
 		must(d.t, err)
 	}
-	must(d.t, backupsOf(h).Run(ctx, d.backup.path))
+	must(d.t, backupsOf(h).Run(ctx, d.backup.Path))
 	code, err := backupsOf(h).Code("")
 	must(d.t, err)
-	if code.String() != d.backup.code {
-		d.oldCodes, d.backup.code = append(d.oldCodes, d.backup.code), code.String()
+	if code.String() != d.backup.Code {
+		d.oldCodes, d.backup.Code = append(d.oldCodes, d.backup.Code), code.String()
 	}
-	newest := d.backup.wantFiles()
+	newest := d.backup.WantFiles()
 	for _, old := range d.oldCodes {
-		if list, _ := (backupDirectory{d.t, d.backup.path, old}).snapshots(); len(list) > 0 && list[len(list)-1].Sequence == newest.Sequence {
+		if list, _ := (backupstest.Directory{d.t, d.backup.Path, old}).Snapshots(); len(list) > 0 && list[len(list)-1].Sequence == newest.Sequence {
 			d.t.Fatal("a replaced code opens the newest backup")
 		}
 	}

@@ -1,71 +1,29 @@
 package appliancetest_test
 
 import (
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/core"
-	"redhen/appliance/system/disklock"
-	"redhen/provision/p2p"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/testtier"
 )
 
-func TestDirectories_LatestSettingAppliesEvenWhileLocked(t *testing.T) {
-	testtier.LongOnly(t)
-	var latest atomic.Pointer[p2p.DirectoryOptions]
-	cfg := appliancetest.Config{ModifyConfig: func(b *appliancetest.Box, c *core.Config) {
-		if b.Name == "mill" {
-			c.OverrideP2PConfig = func(host p2p.Config) p2p.Config {
-				latest.Store(&host.Directories)
-				return b.Machine.HostConfig(host)
-			}
-		}
-	}}
-	withLockStory(t, cfg, func(s lockStory) {
-		expect := func(when string, want p2p.DirectoryOptions) {
-			synctest.Wait()
-			if diff := cmp.Diff(&want, latest.Swap(nil)); diff != "" {
-				s.t.Errorf("%s (-want +got):\n%s", when, diff)
-			}
-		}
-		contacts := []string{"a.invalid:1", "b.invalid:2"}
-		s.EnableLocking(s.oak)
-		must(s.t, s.mill.Core().DiskLock.SetMode(s.t.Context(), disklock.ModeAlways)) // so that it locks again after a password
-		s.oak.Stop()                                                                  // so that nobody unlocks the other box
-		s.mill.BootDir = s.t.TempDir()
-		s.mill.WriteSDCardFile("redhen.toml", []byte("ipfs = off\nmainline_bootstrap = a.invalid:1, b.invalid:2"))
-		s.powerCycle(s.mill)
-		expect("locked, with a new file on the card", p2p.DirectoryOptions{DisableIPFS: true, MainlineBootstrap: contacts})
-
-		s.mill.NewBrowser().PostForm("/unlock", "password", appliancetest.PasswordFor("bert"))
-		s.mill.WaitOpen()
-		s.mill.LoggedInBrowser("bert").PostForm("/box/directories", "ipfs", "yes")
-		expect("changed on the page", p2p.DirectoryOptions{DisableMainline: true, MainlineBootstrap: contacts})
-		s.powerCycle(s.mill)
-		expect("locked again", p2p.DirectoryOptions{DisableMainline: true, MainlineBootstrap: contacts})
-	})
-}
-
 // withTwoHomes starts a circle at Oak Lane and a new box at Mill Lane. Both routers are of the given
 // type and have no UPnP, and the only directory is a Mainline DHT.
-func withTwoHomes(t *testing.T, nat p2ptest.NATType, fn func(v webCircleEnv, oak, mill *appliancetest.Box)) {
+func withTwoHomes(t *testing.T, nat p2ptest.NATType, fn func(v appliancetest.WebCircle, oak, mill *appliancetest.Box)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}, EnableWebUI: true})
 		w.Net.StartMainlineDHT(t, 100, 30)
 		oak := w.StartBox("oak", "Oak Lane", w.Net.AddRouter(nat).AddMachine())
 		oak.CreateCircle("Henhouse", "ada")
-		fn(webCircleEnv{w, t}, oak, w.StartBox("mill", "Mill Lane", w.Net.AddRouter(nat).AddMachine()))
+		fn(appliancetest.WebCircle{w, t}, oak, w.StartBox("mill", "Mill Lane", w.Net.AddRouter(nat).AddMachine()))
 	})
 }
 
 func TestPairing_BothPagesExplainBlockingRouters(t *testing.T) {
-	withTwoHomes(t, p2ptest.Symmetric, func(v webCircleEnv, oak, mill *appliancetest.Box) {
+	withTwoHomes(t, p2ptest.Symmetric, func(v appliancetest.WebCircle, oak, mill *appliancetest.Box) {
 		ada, bert := oak.LoggedInBrowser("ada"), mill.NewBrowser()
 		invitation := ada.PostForm("/invite/box", "friend", "here")
 		live := invitation.Matches(`data-live="(/live/waiting[^"]*)"`)[0]
@@ -85,7 +43,7 @@ func TestPairing_BothPagesExplainBlockingRouters(t *testing.T) {
 
 func TestDirectories_PagesSayWhatWasChecked(t *testing.T) {
 	testtier.LongOnly(t)
-	withTwoHomes(t, p2ptest.PortRestricted, func(v webCircleEnv, oak, mill *appliancetest.Box) {
+	withTwoHomes(t, p2ptest.PortRestricted, func(v appliancetest.WebCircle, oak, mill *appliancetest.Box) {
 		mill.Join(oak, "bert")
 		ada := oak.LoggedInBrowser("ada")
 		ada.PostForm("/box/directories/test")

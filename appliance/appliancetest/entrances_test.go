@@ -132,7 +132,7 @@ func enableUpdates(_ *appliancetest.Box, cfg *core.Config) {
 func TestEntrances_AcceptAHomePasswordOnlyAtHome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newSimulation(t, appliancetest.Config{EnableWebUI: true, ModifyConfig: enableUpdates})
-		box := startBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
+		box := appliancetest.StartBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
 		box.MustWrite("anna", "/a.txt", []byte("eggs"))
 		password := appliancetest.PasswordFor("anna")
 		expect := func(c entranceClient, e entrance, password string, want int) {
@@ -206,17 +206,17 @@ func TestEntrances_CoverTheAccessTable(t *testing.T) {
 
 func TestEntrances_LockedBoxAcceptsItsCodeOnlyAtHome(t *testing.T) {
 	testtier.LongOnly(t)
-	withEncryptionPages(t, func(v encryptionPagesEnv) {
-		code := v.EnableLocking(v.mill)
-		v.restartOakBehindNewRouter()
+	appliancetest.WithEncryptableCircle(t, testFeatures, func(v appliancetest.EncryptableCircle) {
+		code := v.EnableLocking(v.Mill)
+		v.RestartOakBehindNewRouter()
 		unlock := entrance{route: "POST /unlock", isForm: true, refused: http.StatusServiceUnavailable}
 		for _, c := range clientsAway() {
-			if got := c.send(v.t, v.oak, unlock, "", code); got.StatusCode != unlock.refusalFor(c) || !v.oak.IsLocked() {
-				v.t.Errorf("%s: status %d, locked: %v", c.name, got.StatusCode, v.oak.IsLocked())
+			if got := c.send(v.T, v.Oak, unlock, "", code); got.StatusCode != unlock.refusalFor(c) || !v.Oak.IsLocked() {
+				v.T.Errorf("%s: status %d, locked: %v", c.name, got.StatusCode, v.Oak.IsLocked())
 			}
 		}
-		clientsAway()[1].send(v.t, v.oak, entrance{route: "GET /metrics"}, "", "").WantStatus(http.StatusServiceUnavailable)
-		clientAtHome.send(v.t, v.oak, unlock, "", code).WantText("@lock.unlocked")
-		v.oak.WaitOpen()
+		clientsAway()[1].send(v.T, v.Oak, entrance{route: "GET /metrics"}, "", "").WantStatus(http.StatusServiceUnavailable)
+		clientAtHome.send(v.T, v.Oak, unlock, "", code).WantText("@lock.unlocked")
+		v.Oak.WaitOpen()
 	})
 }

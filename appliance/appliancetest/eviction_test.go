@@ -2,7 +2,6 @@ package appliancetest_test
 
 import (
 	"archive/zip"
-	"encoding/base64"
 	"net/http"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/buckets/bucketstest"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/status"
 	"redhen/provision/p2p/p2ptest"
@@ -32,7 +32,7 @@ type evictionEnv struct {
 func withEvictionEnv(t *testing.T, n int, fn func(t *testing.T, h evictionEnv, boxes []*appliancetest.Box)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 5 * time.Millisecond}, EnableWebUI: true, EvictionNoticeHour: evictionNoticeDay / 24})
-		h := evictionEnv{w, map[*appliancetest.Box]*appliancetest.Browser{}, randomBytes(1, 50_000)}
+		h := evictionEnv{w, map[*appliancetest.Box]*appliancetest.Browser{}, appliancetest.RandomBytes(1, 50_000)}
 		oak := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
 		oak.CreateCircle("Henhouse", "ada")
 		for _, names := range [][3]string{{"mill", "Mill Lane", "bert"}, {"hill", "Hill Top", "carl"}}[:n-1] {
@@ -43,13 +43,6 @@ func withEvictionEnv(t *testing.T, n int, fn func(t *testing.T, h evictionEnv, b
 		oak.MustWrite("zoe", "/photo", h.photo)
 		fn(t, h, w.Boxes())
 	})
-}
-
-// clientRequest sends a request as a newly started client does, with the user's password and
-// without cookies.
-func clientRequest(s *appliancetest.Browser, method, path, body string, header ...string) pagetest.Response {
-	credentials := base64.StdEncoding.EncodeToString([]byte(s.Login + ":" + appliancetest.PasswordFor(s.Login)))
-	return s.TargetBox.NewBrowser().Do(method, path, strings.NewReader(body), append(header, "Authorization", "Basic "+credentials)...)
 }
 
 func (e evictionEnv) keeperSession(b *appliancetest.Box) *appliancetest.Browser {
@@ -93,10 +86,8 @@ func (e evictionEnv) waitUntilSpaceLost(box *appliancetest.Box) {
 	e.WaitUntil("it is lost", 14*evictionNoticeDay, func() bool { _, s := e.statusReport(box); return s.Lost })
 }
 
-const fingerprintPropfind = `<d:propfind xmlns:d="DAV:" xmlns:oc="http://owncloud.org/ns"><d:prop><oc:data-fingerprint/></d:prop></d:propfind>`
-
 func listAsDesktopClient(v *appliancetest.Browser) pagetest.Response {
-	return clientRequest(v, "PROPFIND", "/remote.php/dav/files/zoe/", fingerprintPropfind, "Depth", "1", "User-Agent", "Mozilla/5.0 (Linux) mirall/3.7.3")
+	return appliancetest.SendAsSyncClient(v, "PROPFIND", "/remote.php/dav/files/zoe/", appliancetest.FingerprintPropfind, "Depth", "1", "User-Agent", "Mozilla/5.0 (Linux) mirall/3.7.3")
 }
 
 // checkFrontendsReportLostSpace checks that every frontend answers with status 503 and says that
@@ -106,10 +97,10 @@ func checkFrontendsReportLostSpace(t *testing.T, zoe *appliancetest.Browser) {
 	for frontend, response := range map[string]pagetest.Response{
 		"files":  zoe.Get("/files/zoe"),
 		"photos": zoe.Get("/photos"),
-		"WebDAV": clientRequest(zoe, "PROPFIND", "/dav/zoe/", "", "Depth", "1"),
-		"upload": clientRequest(zoe, "PUT", "/dav/zoe/new", "new"),
+		"WebDAV": appliancetest.SendAsSyncClient(zoe, "PROPFIND", "/dav/zoe/", "", "Depth", "1"),
+		"upload": appliancetest.SendAsSyncClient(zoe, "PUT", "/dav/zoe/new", "new"),
 		"app":    listAsDesktopClient(zoe),
-		"phone":  clientRequest(zoe, "PROPFIND", "/remote.php/dav/files/zoe/", "", "Depth", "1", "User-Agent", "Mozilla/5.0 (Android) Nextcloud-android/3.29.0"),
+		"phone":  appliancetest.SendAsSyncClient(zoe, "PROPFIND", "/remote.php/dav/files/zoe/", "", "Depth", "1", "User-Agent", "Mozilla/5.0 (Android) Nextcloud-android/3.29.0"),
 	} {
 		if response.StatusCode != http.StatusServiceUnavailable || !strings.Contains(response.Text(), "No house has these files any more.") {
 			t.Errorf("%s: %d %.300s", frontend, response.StatusCode, response.Text())
@@ -255,7 +246,7 @@ func TestEviction_SaysHowToCopyBucket(t *testing.T) {
 		zoe := boxes[0].LoggedInBrowser("zoe")
 		h.WaitSettled()
 		zoe.PostForm("/buckets", "what", "create", "name", "backups").WantText("Bucket created")
-		putInBackups(t, boxes[0], "a", "text")
+		bucketstest.PutInBackups(t, boxes[0], "a", "text")
 		h.setHostedUsers(boxes[0])
 		h.checkAfterDays(10, boxes[0], 1)
 		zoe.Get("/").WantText("the bucket “backups”", "@bucket.copy")

@@ -26,7 +26,7 @@ import (
 
 // giveRobinEveryKindOfData also gives Anna data that she does not share with Robin.
 func giveRobinEveryKindOfData(t *testing.T, box *appliancetest.Box) {
-	ctx, anna, robin := t.Context(), mustAccountID(t, box, "anna"), mustAccountID(t, box, "robin")
+	ctx, anna, robin := t.Context(), appliancetest.MustAccountID(t, box, "anna"), appliancetest.MustAccountID(t, box, "robin")
 	put := func(user ident.AccountID, spaceName, path, prop, value string) *space.FS {
 		files, err := box.Space(ctx, user, spaceName)
 		must(t, err)
@@ -82,17 +82,17 @@ func giveRobinEveryKindOfData(t *testing.T, box *appliancetest.Box) {
 
 func TestExport_HasEverythingAtTheLastEncryptedBox(t *testing.T) {
 	testtier.LongOnly(t)
-	withEncryptionPages(t, func(v encryptionPagesEnv) {
-		t := v.t
+	appliancetest.WithEncryptableCircle(t, testFeatures, func(v appliancetest.EncryptableCircle) {
+		t := v.T
 		v.WaitSettled()
-		code := v.EnableLocking(v.mill)
-		giveRobinEveryKindOfData(t, v.mill)
+		code := v.EnableLocking(v.Mill)
+		giveRobinEveryKindOfData(t, v.Mill)
 		v.WaitForReplication(2, 5*time.Minute)
 		v.WaitSettled()
-		v.mill.Destroy()
-		v.restartAndUnlockOak(code)
+		v.Mill.Destroy()
+		restartAndUnlockOak(v, code)
 
-		robin := v.oak.LoggedInBrowser("robin")
+		robin := v.Oak.LoggedInBrowser("robin")
 		robin.Get("/me").Find("link", "@export.button")
 		whole := robin.Get("/me/export")
 		body := whole.Body
@@ -129,11 +129,11 @@ func TestExport_HasEverythingAtTheLastEncryptedBox(t *testing.T) {
 	})
 }
 
-func (v encryptionPagesEnv) restartAndUnlockOak(code string) {
-	v.oak.Stop()
-	v.oak.Start()
-	visitor := v.oak.NewBrowser()
+func restartAndUnlockOak(v appliancetest.EncryptableCircle, code string) {
+	v.Oak.Stop()
+	v.Oak.Start()
+	visitor := v.Oak.NewBrowser()
 	visitor.WaitForText("/", "@lock.secret")
 	visitor.PostForm("/unlock", "password", code).WantText("@lock.unlocked")
-	v.oak.WaitOpen()
+	v.Oak.WaitOpen()
 }

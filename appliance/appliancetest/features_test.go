@@ -19,10 +19,6 @@ import (
 	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/feature/handovers"
 	"redhen/appliance/feature/handovers/handover"
-	"redhen/appliance/feature/maintenance"
-	"redhen/appliance/feature/maintenance/drill"
-	"redhen/appliance/feature/merges"
-	"redhen/appliance/feature/merges/circlemerge"
 	"redhen/appliance/feature/photos"
 	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/services"
@@ -35,10 +31,15 @@ import (
 	"redhen/appliance/feature/splits/circlesplit"
 )
 
-// newSimulation returns a simulated network whose boxes have all features, unless cfg names others.
+// testFeatures gives a box all features.
+func testFeatures(*appliancetest.Box) core.FeatureList {
+	return appliance.Features(appliance.Options{})
+}
+
+// newSimulation returns a simulated network whose boxes have testFeatures, unless cfg names others.
 func newSimulation(t testing.TB, cfg appliancetest.Config) *appliancetest.Env {
 	if cfg.Features == nil {
-		cfg.Features = func(*appliancetest.Box) core.FeatureList { return appliance.Features(appliance.Options{}) }
+		cfg.Features = testFeatures
 	}
 	return appliancetest.New(t, cfg)
 }
@@ -83,16 +84,8 @@ func handoverManagerOf(b appliancetest.AnyBox) *handover.Manager {
 	return appliancetest.Module[*handovers.Module](b).Manager
 }
 
-func mergeCoordinatorOf(b appliancetest.AnyBox) *circlemerge.Coordinator {
-	return appliancetest.Module[*merges.Module](b).Coordinator
-}
-
 func splitManagerOf(b appliancetest.AnyBox) *circlesplit.Manager {
 	return appliancetest.Module[*splits.Module](b).Manager
-}
-
-func drillRunnerOf(b appliancetest.AnyBox) *drill.Runner {
-	return appliancetest.Module[*maintenance.Module](b).Drills
 }
 
 func nextcloudOf(b appliancetest.AnyBox) *nextcloud.Frontend {

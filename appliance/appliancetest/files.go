@@ -3,9 +3,11 @@ package appliancetest
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
+	mathrand "math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -251,4 +253,18 @@ func (e *Env) WaitForReplication(voters int, timeout time.Duration) time.Duratio
 		e.T.Fatalf("not within %v: every shard whole with %d voters", timeout, voters)
 	}
 	return time.Since(start)
+}
+
+// RandomBytes returns n pseudo-random bytes that depend only on the seed.
+func RandomBytes(seed byte, n int) []byte {
+	b := make([]byte, n)
+	mathrand.NewChaCha8([32]byte{seed}).Read(b)
+	return b
+}
+
+// OneChunkFile returns new random content that is stored as exactly one chunk.
+func OneChunkFile() []byte {
+	b := make([]byte, 20_000)
+	rand.Read(b)
+	return b
 }

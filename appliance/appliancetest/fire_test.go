@@ -15,37 +15,37 @@ import (
 // was durable in two houses, and write. While they do, two keepers sign the replacement of the lost
 // box by a new box of the same keeper. In the end every replica must be complete again.
 func TestFire_CircleSurvivesAndReplacesLostBox(t *testing.T) {
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
 		files := map[string][]byte{}
 		for i := range 20 {
-			path, body := fmt.Sprintf("/photo %d.jpg", i), randomBytes(byte(i), 1000+i*70_000)
-			if a := c.hill.MustWrite("zoe", path, body); a.DurableCopyCount >= 2 {
+			path, body := fmt.Sprintf("/photo %d.jpg", i), appliancetest.RandomBytes(byte(i), 1000+i*70_000)
+			if a := c.Hill.MustWrite("zoe", path, body); a.DurableCopyCount >= 2 {
 				files[path] = body
 			}
 		}
-		c.hill.MustWrite("carl", "/mine.txt", []byte("carl's own"))
+		c.Hill.MustWrite("carl", "/mine.txt", []byte("carl's own"))
 		if len(files) != 20 {
 			t.Errorf("only %d of 20 files were kept in two houses", len(files))
 		}
-		c.hill.Destroy()
+		c.Hill.Destroy()
 
 		for path, body := range files {
-			c.mill.MustHaveFile("zoe", path, body)
-			c.oak.MustHaveFile("zoe", path, body)
+			c.Mill.MustHaveFile("zoe", path, body)
+			c.Oak.MustHaveFile("zoe", path, body)
 		}
-		c.mill.MustHaveFile("carl", "/mine.txt", []byte("carl's own"))
+		c.Mill.MustHaveFile("carl", "/mine.txt", []byte("carl's own"))
 		start := time.Now()
-		if a := c.mill.MustWrite("carl", "/after the fire.txt", []byte("safe")); a.DurableCopyCount < 2 {
+		if a := c.Mill.MustWrite("carl", "/after the fire.txt", []byte("safe")); a.DurableCopyCount < 2 {
 			t.Errorf("kept in %d houses with two left", a.DurableCopyCount)
 		}
 		t.Logf("first write after the fire took %v", time.Since(start))
 
-		writer := startBackgroundWriter(t, c.mill)
+		writer := startBackgroundWriter(t, c.Mill)
 		dale := c.StartBox("dale", "Dale Farm", c.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
-		dale.Join(c.oak, "carl") // the keeper of the destroyed box
+		dale.Join(c.Oak, "carl") // the keeper of the destroyed box
 		for i, keeper := range []string{"ada", "bert"} {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			signaturesNeeded, err := c.mill.Circle().ReplaceBox(ctx, "hill", "dale", keeper, appliancetest.PasswordFor(keeper))
+			signaturesNeeded, err := c.Mill.Circle().ReplaceBox(ctx, "hill", "dale", keeper, appliancetest.PasswordFor(keeper))
 			cancel()
 			if err != nil || signaturesNeeded != 1-i {
 				t.Fatalf("%s says that hill is replaced: %d more needed, %v", keeper, signaturesNeeded, err)

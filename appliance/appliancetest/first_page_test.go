@@ -14,6 +14,7 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/circle"
+	"redhen/appliance/feature/backups/backupstest"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/statedir"
@@ -25,31 +26,10 @@ import (
 
 const recipeName, recipeText = "Recipe.txt", "Beat nine eggs."
 
-// logInFromFirstPage follows links and forms from "/" until the user is logged in.
-func logInFromFirstPage(t *testing.T, b *appliancetest.Box, login string) pagetest.Response {
-	t.Helper()
-	password := appliancetest.PasswordFor(login)
-	page := b.NewBrowser().Get("/")
-	for range 5 {
-		switch {
-		case page.Has("button", "@login.button"):
-			return page.Submit("@login.button", "login", login, "password", password)
-		case page.Has("link", "@claimed.link"):
-			page = page.Click("@claimed.link")
-		case page.Has("button", "@lock.approve"):
-			page = page.Submit("@lock.approve", "password", password)
-			b.WaitOpen()
-			page = page.Click("@lock.continue")
-		}
-	}
-	t.Fatalf("nothing leads to the login from %v", page)
-	return page
-}
-
 // wantRecipeFromFirstPage checks that links and forms lead Ada from "/" to the text of her recipe.
 func wantRecipeFromFirstPage(t *testing.T, b *appliancetest.Box) {
 	t.Helper()
-	logInFromFirstPage(t, b, "ada").Click("@nav.files").Click(recipeName).WantText(recipeText)
+	appliancetest.LogInFromFirstPage(t, b, "ada").Click("@nav.files").Click(recipeName).WantText(recipeText)
 }
 
 // giftStory is a circle in which Ada's recipe is on her own box, and on a gift that nobody has claimed.
@@ -65,9 +45,9 @@ func withUnclaimedGift(t *testing.T, cfg appliancetest.Config, fn func(s giftSto
 		cfg.EnableWebUI = true
 		cfg.NetworkConfig = p2ptest.Config{OneWayLatency: 20 * time.Millisecond}
 		s := giftStory{Env: newSimulation(t, cfg), t: t}
-		s.oak = startBoxWithCircle(s.Env, "oak", "Oak Street", "Henhouse", "ada", s.Net.AddMachine())
+		s.oak = appliancetest.StartBoxWithCircle(s.Env, "oak", "Oak Street", "Henhouse", "ada", s.Net.AddMachine())
 		s.oak.MustWrite("ada", "/"+recipeName, []byte(recipeText))
-		s.prepared = prepareGift(t, s.oak, true)
+		s.prepared = appliancetest.PrepareGift(t, s.oak, true)
 		s.gift = s.StartBoxFromSDCard(s.prepared.FirstBootSettings, s.Net.AddMachine())
 		s.gift.KeeperLogin = "ada"
 		s.WaitUntil("the gift joins", 2*time.Minute, func() bool { return s.gift.Circle().IsClaimed() })
@@ -80,13 +60,6 @@ func withUnclaimedGift(t *testing.T, cfg appliancetest.Config, fn func(s giftSto
 func burn(b *appliancetest.Box) {
 	b.Destroy()
 	time.Sleep(time.Minute)
-}
-
-// takeOverFromFirstPage lets the keeper of b report a house as lost.
-func takeOverFromFirstPage(t *testing.T, b *appliancetest.Box, house string) {
-	t.Helper()
-	takeover := logInFromFirstPage(t, b, b.KeeperLogin).Click("@nav.circle").Click("@circle.gone")
-	takeover.Submit("@takeover.button", "house1", house, "password", appliancetest.PasswordFor(b.KeeperLogin)).WantText("@takeover.done")
 }
 
 func TestFirstPage_UnclaimedGift(t *testing.T) {
@@ -106,7 +79,7 @@ func TestFirstPage_UnclaimedGift(t *testing.T) {
 		claim().WantText("@receive.apart.head", "@receive.apart.setup", "@receive.apart.refused").WantNo("@receive.head", "@said.needs-house")
 		s.gift.NewBrowser().Get("/").Click("@claimed.link").Click("@forgot.link").WantText("@forgot.self.gift")
 
-		takeOverFromFirstPage(s.t, s.gift, "Oak Street")
+		appliancetest.TakeOverFromFirstPage(s.t, s.gift, "Oak Street")
 		wantRecipeFromFirstPage(s.t, s.gift)
 		claim().WantNo("@receive.head")
 		if s.gift.Circle().IsUnclaimedGift() {
@@ -121,7 +94,7 @@ func TestFirstPage_UnclaimedGift(t *testing.T) {
 func TestReplaceOwnBox_AtUnclaimedGift(t *testing.T) {
 	withUnclaimedGift(t, appliancetest.Config{}, func(s giftStory) {
 		password := appliancetest.PasswordFor("ada")
-		must(s.t, s.oak.Circle().RenameBoxAndHouse(s.t.Context(), mustAccountID(s.t, s.oak, "ada"), "", "Oak Street"))
+		must(s.t, s.oak.Circle().RenameBoxAndHouse(s.t.Context(), appliancetest.MustAccountID(s.t, s.oak, "ada"), "", "Oak Street"))
 		s.WaitForReplication(2, time.Minute)
 		burn(s.oak)
 		ada := s.gift.LoggedInBrowser("ada")
@@ -168,8 +141,8 @@ func TestFirstPage_LockedGift(t *testing.T) {
 
 // withRecipeInTwoHouses runs fn when Ada's recipe is on her box oak and on Bert's box mill.
 func withRecipeInTwoHouses(t *testing.T, fn func(t *testing.T, w *appliancetest.Env, oak, mill *appliancetest.Box)) {
-	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
-		oak := startBoxWithCircle(w, "oak", "Oak Street", "Henhouse", "ada", w.Net.AddMachine())
+	appliancetest.WithWebEnv(t, testFeatures, func(t *testing.T, w *appliancetest.Env) {
+		oak := appliancetest.StartBoxWithCircle(w, "oak", "Oak Street", "Henhouse", "ada", w.Net.AddMachine())
 		oak.MustWrite("ada", "/"+recipeName, []byte(recipeText))
 		mill := w.StartBox("mill", "Mill Lane", w.Net.AddMachine())
 		mill.Join(oak, "bert")
@@ -184,7 +157,7 @@ func TestReplaceOwnBox_AdoptsNameOnlyAsReplacement(t *testing.T) {
 		withRecipeInTwoHouses(t, func(t *testing.T, w *appliancetest.Env, oak, mill *appliancetest.Box) {
 			hill := w.StartBox("hill", "Hill Farm", w.Net.AddMachine())
 			hill.Join(oak, "cleo")
-			must(t, hill.Circle().RenameBoxAndHouse(t.Context(), mustAccountID(t, hill, "cleo"), "", "Hill Farm"))
+			must(t, hill.Circle().RenameBoxAndHouse(t.Context(), appliancetest.MustAccountID(t, hill, "cleo"), "", "Hill Farm"))
 			w.WaitForReplication(3, 5*time.Minute)
 			oldID := string(hill.ID())
 			burn(hill)
@@ -216,12 +189,12 @@ func TestFirstPage_Alone(t *testing.T) {
 		mill.Start()
 		wantRecipeFromFirstPage(t, mill)
 		time.Sleep(time.Minute) // a box that has just started still expects the others
-		logInFromFirstPage(t, mill, "ada").Click("@nav.circle").Click("@circle.gone").WantText("@takeover.ask.text|house=Mill Lane|keeper=The person bert")
+		appliancetest.LogInFromFirstPage(t, mill, "ada").Click("@nav.circle").Click("@circle.gone").WantText("@takeover.ask.text|house=Mill Lane|keeper=The person bert")
 		ada := mill.LoggedInBrowser("ada")
 		ada.Get("/circle").WantNo("@circle.apart.link").Click("@circle.apart.link.other").WantText("@takeover.ask")
 		ada.Get("/circle/new").WantText("@replace.ask", "@replace.ask.report")
 		mill.LoggedInBrowser("bert").Get("/circle/takeover").WantText("@takeover.signs").WantNo("@takeover.gift")
-		takeOverFromFirstPage(t, mill, "Oak Street")
+		appliancetest.TakeOverFromFirstPage(t, mill, "Oak Street")
 		wantRecipeFromFirstPage(t, mill)
 		ada.Get("/circle/new").WantText("@new.gone.done", "@replace.ask").WantNo("@replace.ask.report")
 	})
@@ -256,7 +229,7 @@ func TestNoMajority_PagesLeadToTakeover(t *testing.T) {
 		if !mill.Circle().Inviter().PendingJoins()[0].JoinsExistingHouse {
 			t.Error("the house has no box before the takeover")
 		}
-		takeOverFromFirstPage(t, mill, "Oak Street")
+		appliancetest.TakeOverFromFirstPage(t, mill, "Oak Street")
 		if mill.Circle().Inviter().PendingJoins()[0].JoinsExistingHouse {
 			t.Error("the house still has a box after the takeover")
 		}
@@ -282,9 +255,9 @@ func TestFirstPage_WaitingForAccountData(t *testing.T) {
 }
 
 func TestFirstPage_WaitingForApproval(t *testing.T) {
-	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
-		oak := startBoxWithCircle(w, "oak", "Oak Street", "Henhouse", "ada", w.Net.AddMachine())
-		gift := w.StartBoxFromSDCard(prepareGift(t, oak, false).FirstBootSettings, w.Net.AddMachine())
+	appliancetest.WithWebEnv(t, testFeatures, func(t *testing.T, w *appliancetest.Env) {
+		oak := appliancetest.StartBoxWithCircle(w, "oak", "Oak Street", "Henhouse", "ada", w.Net.AddMachine())
+		gift := w.StartBoxFromSDCard(appliancetest.PrepareGift(t, oak, false).FirstBootSettings, w.Net.AddMachine())
 		gift.NewBrowser().WaitForText("/", "@hello.gift.yes.text")
 		burn(oak)
 		gift.NewBrowser().Get("/").WantText("@hello.gift.off.text").Click("@hello.gift.off.link").WantText("@claim.text")
@@ -295,17 +268,17 @@ func TestFirstPage_ReportedLost(t *testing.T) {
 	withRecipeInTwoHouses(t, func(t *testing.T, w *appliancetest.Env, oak, mill *appliancetest.Box) {
 		oak.Stop()
 		time.Sleep(time.Minute)
-		takeOverFromFirstPage(t, mill, "Oak Street")
+		appliancetest.TakeOverFromFirstPage(t, mill, "Oak Street")
 		oak.Start()
 		w.WaitUntil("the box asks to rejoin", 5*time.Minute, func() bool { return len(mill.Core().Rejoin.PendingRequests()) > 0 })
 		wantRecipeFromFirstPage(t, oak)
 		burn(mill)
 		wantRecipeFromFirstPage(t, oak)
-		takeOverFromFirstPage(t, oak, "Mill Lane")
+		appliancetest.TakeOverFromFirstPage(t, oak, "Mill Lane")
 		wantRecipeFromFirstPage(t, oak)
 		oak.AddAccount("robin")
 		time.Sleep(10 * time.Second) // the box checks every five seconds whether it still has to rejoin
-		logInFromFirstPage(t, oak, "ada").Click("@nav.circle").WantNo("@fault.given-up.what")
+		appliancetest.LogInFromFirstPage(t, oak, "ada").Click("@nav.circle").WantNo("@fault.given-up.what")
 	})
 }
 
@@ -333,25 +306,25 @@ func TestFirstPage_Retired(t *testing.T) {
 }
 
 func TestFirstPage_Restoring(t *testing.T) {
-	files := map[string][]byte{"/" + recipeName: []byte(recipeText), "/photo": oneChunkFile()}
-	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
-		oak := startBoxWithCircle(w, "oak", "Oak Street", "Henhouse", "ada", w.Net.AddMachine())
+	files := map[string][]byte{"/" + recipeName: []byte(recipeText), "/photo": appliancetest.OneChunkFile()}
+	appliancetest.WithWebEnv(t, testFeatures, func(t *testing.T, w *appliancetest.Env) {
+		oak := appliancetest.StartBoxWithCircle(w, "oak", "Oak Street", "Henhouse", "ada", w.Net.AddMachine())
 		for path, content := range files {
 			oak.MustWrite("ada", path, content)
 		}
-		dir := addBackupDirectory(t, oak)
-		mustRunBackup(t, oak)
+		dir := backupstest.AddDirectory(t, oak)
+		backupstest.MustRun(t, oak)
 		burn(oak)
-		objects := testkit.Value(filepath.Glob(filepath.Join(dir.path, "objects", "*", "*")))
+		objects := testkit.Value(filepath.Glob(filepath.Join(dir.Path, "objects", "*", "*")))
 		photo := objects[slices.IndexFunc(objects, func(path string) bool { return testkit.Value(os.Stat(path)).Size()/1000 == 20 })]
-		must(t, errors.Join(os.Rename(photo, photo+".away"), breakLikeALostDevice(photo)))
+		must(t, errors.Join(os.Rename(photo, photo+".away"), backupstest.BreakLikeALostDevice(photo)))
 
 		b := w.StartBox("new", "", w.Net.AddMachine())
-		openRestore(b, dir).Submit("@rebuild.button", "login", "ada", "password", appliancetest.PasswordFor("ada"))
+		backupstest.OpenRestore(b, dir).Submit("@rebuild.button", "login", "ada", "password", appliancetest.PasswordFor("ada"))
 		b.NewBrowser().Get("/").WantText("@rebuild.progress.text")
 		w.WaitUntil("the download pauses", time.Minute, func() bool { return pagetest.Contains(b.NewBrowser().Get("/").Body, "@rebuild.error.paused") })
 		must(t, os.Rename(photo+".away", photo))
-		restartAfterRestore(w, b)
+		backupstest.RestartAfterRestore(w, b)
 		wantRecipeFromFirstPage(t, b)
 	})
 }

@@ -65,6 +65,6 @@ func TestGift_ReservesShareForRecipient(t *testing.T) {
 
 		addPhotos(gift, "gil", 106, 107)
 		w.WaitUntil("the giver's third copy has given way", 2*time.Minute, func() bool { return storedChunkBytes(gift) == 7*photoBytes })
-		gift.WaitForFile("ada", "/photo3", randomBytes(3, photoBytes), time.Minute)
+		gift.WaitForFile("ada", "/photo3", appliancetest.RandomBytes(3, photoBytes), time.Minute)
 	})
 }

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -19,39 +18,18 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-func robinBasicAuth() string { return basicAuth("robin", appliancetest.PasswordFor("robin")) }
-
-// fetchDataFingerprint requests the WebDAV property oc:data-fingerprint, whose change tells a
-// Nextcloud desktop client that the server may have lost writes. It sends no cookies, like a client
-// that has just restarted.
-func fetchDataFingerprint(t *testing.T, b *appliancetest.Box) string {
-	t.Helper()
-	var got pagetest.Response
-	for range 30 { // on a 503, a client changes nothing and retries
-		if got = b.NewBrowser().Do("PROPFIND", "/remote.php/dav/files/robin/", strings.NewReader(fingerprintPropfind), "Depth", "0", "Authorization", robinBasicAuth()); got.StatusCode != http.StatusServiceUnavailable {
-			break
-		}
-		time.Sleep(time.Second)
-	}
-	m := regexp.MustCompile(`<oc:data-fingerprint>([^<]+)<`).FindStringSubmatch(got.Body)
-	if m == nil {
-		t.Fatalf("at %s: %d %s", b.Name, got.StatusCode, got.Body)
-	}
-	return m[1]
-}
-
 func TestFingerprint_ChangesWhenHistoryMayBeLost(t *testing.T) {
 	testtier.LongOnly(t)
 	t.Run("takeover", func(t *testing.T) {
-		withWebCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-			t, mill, oak, elm := v.t, boxes[0], boxes[1], boxes[2]
+		appliancetest.WithWebCircle(t, testFeatures, []string{"anna", "bela", "cleo"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+			t, mill, oak, elm := v.T, boxes[0], boxes[1], boxes[2]
 			time.Sleep(10*time.Minute + 30*time.Second)
 			mill.Stop()
 			since := "after " + time.Now().Format("15:04")
 			time.Sleep(10 * time.Minute)
 			oak.MustWrite("robin", "/newer.txt", []byte("mill never gets this"))
-			before := fetchDataFingerprint(t, oak)
-			if other := fetchDataFingerprint(t, elm); other != before {
+			before := appliancetest.FetchDataFingerprint(t, oak)
+			if other := appliancetest.FetchDataFingerprint(t, elm); other != before {
 				t.Errorf("two houses differ: %s, %s", before, other)
 			}
 			oak.Destroy()
@@ -60,15 +38,15 @@ func TestFingerprint_ChangesWhenHistoryMayBeLost(t *testing.T) {
 			time.Sleep(10 * time.Minute)
 			mill.LoggedInBrowser("anna").Get("/circle/takeover").WantText("Anything saved in the other houses " + since)
 			must(t, mill.Circle().TakeOver(t.Context(), []string{"Oak Lane", "Elm Lane"}, "anna", appliancetest.PasswordFor("anna")))
-			if fetchDataFingerprint(t, mill) == before {
+			if appliancetest.FetchDataFingerprint(t, mill) == before {
 				t.Error("the fingerprint is the same after the takeover")
 			}
 			v.WaitUntil("the event log names the gap", 5*time.Minute, func() bool { return strings.Contains(eventLogFor(t, mill, "robin"), since+" may be missing") })
 		})
 	})
 	t.Run("one box", func(t *testing.T) {
-		withWebCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-			t, box := v.t, boxes[0]
+		appliancetest.WithWebCircle(t, testFeatures, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+			t, box := v.T, boxes[0]
 			for _, step := range []struct {
 				name         string
 				whileStopped func()
@@ -83,13 +61,13 @@ func TestFingerprint_ChangesWhenHistoryMayBeLost(t *testing.T) {
 				{"the keeper's word", func() { must(t, restore.MarkRestoredOffline(box.StateDir)) }, true},
 				{"another restart", func() {}, false},
 			} {
-				before := fetchDataFingerprint(t, box)
+				before := appliancetest.FetchDataFingerprint(t, box)
 				box.Stop()
 				step.whileStopped()
 				box.Start()
-				after := fetchDataFingerprint(t, box)
-				if time.Sleep(2 * time.Minute); (after != before) != step.changes || fetchDataFingerprint(t, box) != after {
-					t.Errorf("%s: %s, then %s, then %s", step.name, before, after, fetchDataFingerprint(t, box))
+				after := appliancetest.FetchDataFingerprint(t, box)
+				if time.Sleep(2 * time.Minute); (after != before) != step.changes || appliancetest.FetchDataFingerprint(t, box) != after {
+					t.Errorf("%s: %s, then %s, then %s", step.name, before, after, appliancetest.FetchDataFingerprint(t, box))
 				}
 			}
 		})
@@ -97,10 +75,10 @@ func TestFingerprint_ChangesWhenHistoryMayBeLost(t *testing.T) {
 }
 
 func TestDAV_WaitsForTheBoxToCatchUp(t *testing.T) {
-	withWebCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, mill, oak := v.t, boxes[0], boxes[1]
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna", "bela", "cleo"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, mill, oak := v.T, boxes[0], boxes[1]
 		get := func(name string, header ...string) pagetest.Response {
-			return oak.NewBrowser().Do("GET", "/dav/robin/"+name, nil, append(header, "Authorization", robinBasicAuth())...)
+			return oak.NewBrowser().Do("GET", "/dav/robin/"+name, nil, append(header, "Authorization", appliancetest.RobinBasicAuth())...)
 		}
 		oak.Stop()
 		time.Sleep(10 * time.Second)
@@ -130,10 +108,10 @@ func TestDAV_WaitsForTheBoxToCatchUp(t *testing.T) {
 }
 
 func TestLogOutElsewhere_OffersToRemovePasskeys(t *testing.T) {
-	withWebCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, box := v.t, boxes[0]
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, box := v.T, boxes[0]
 		must(t, box.Circle().AddPasskey(t.Context(), circlestate.AddPasskey{
-			Account: mustAccountID(t, box, "robin"), Passkey: circlestate.Passkey{ID: make([]byte, 16), PublicKey: []byte{1}},
+			Account: appliancetest.MustAccountID(t, box, "robin"), Passkey: circlestate.Passkey{ID: make([]byte, 16), PublicKey: []byte{1}},
 		}))
 		robin := box.LoggedInBrowser("robin")
 		robin.Get("/me").WantText("passkey")
@@ -147,8 +125,8 @@ func TestLogOutElsewhere_OffersToRemovePasskeys(t *testing.T) {
 
 func TestPurge_LeavesNoTraceWithinADay(t *testing.T) {
 	testtier.LongOnly(t)
-	withWebCircle(t, []string{"anna", "bela"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, mill := v.t, boxes[0]
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna", "bela"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, mill := v.T, boxes[0]
 		const secret = "a small file with a secret in it"
 		filesWithSecret := func() (files []string) {
 			synctest.Wait()

@@ -10,12 +10,12 @@ import (
 // TestInvitation_OpensAtOnceAtEveryHouse opens new invitations before all boxes have applied them.
 func TestInvitation_OpensAtOnceAtEveryHouse(t *testing.T) {
 	testtier.LongOnly(t)
-	withWebCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna", "bela", "cleo"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
 		lagged := 0
 		for _, from := range boxes {
 			for _, at := range boxes {
-				inv, err := from.Circle().InviteUser(v.t.Context(), lookUpAccountID(v.t, from, from.KeeperLogin), "", "Clara")
-				must(v.t, err)
+				inv, err := from.Circle().InviteUser(v.T.Context(), lookUpAccountID(v.T, from, from.KeeperLogin), "", "Clara")
+				must(v.T, err)
 				if _, isKnown := at.Circle().LookupInvitation(inv.Code); !isKnown {
 					lagged++
 				}
@@ -23,7 +23,7 @@ func TestInvitation_OpensAtOnceAtEveryHouse(t *testing.T) {
 			}
 		}
 		if lagged == 0 {
-			v.t.Error("no box lagged behind")
+			v.T.Error("no box lagged behind")
 		}
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/appliancetest"
 	"redhen/appliance/circle"
 	"redhen/provision/ident"
 	"redhen/provision/testtier"
@@ -19,26 +20,26 @@ import (
 // without a second approval.
 func TestJoin_SurvivesInviterCrashDuringAdmission(t *testing.T) {
 	testtier.LongOnly(t)
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
 		joiner := c.StartBox("late", "Late House", c.Net.AddMachine())
-		a := joiner.StartJoin(c.mill.CreateTicket(), "lena")
-		a.WaitUntilPending(c.mill)
-		inviter, id := c.mill.Circle().Inviter(), joiner.ID()
+		a := joiner.StartJoin(c.Mill.CreateTicket(), "lena")
+		a.WaitUntilPending(c.Mill)
+		inviter, id := c.Mill.Circle().Inviter(), joiner.ID()
 		approved := make(chan error, 1)
 		approveCtx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		go func() { approved <- inviter.Approve(approveCtx, id) }()
 		time.Sleep(30 * time.Millisecond) // the admission is on its way to the leader
-		c.mill.Crash()
+		c.Mill.Crash()
 		<-approved                   // ignore the result of Approve, because the box has crashed and no user sees it
 		time.Sleep(15 * time.Minute) // long enough for the ticket to expire
-		if r := c.oak.Circle().Roster(); !r.IsActive(id) {
+		if r := c.Oak.Circle().Roster(); !r.IsActive(id) {
 			t.Fatal("the circle did not let it in: this test has lost its point")
 		}
 		if joiner.BoxInfo().IsClaimed {
 			t.Fatal("the joiner knows already: this test has lost its point")
 		}
-		c.mill.Start()
+		c.Mill.Start()
 		if err := a.WaitForResult(); err != nil {
 			t.Fatalf("not welcomed: %v", err)
 		}
@@ -53,14 +54,14 @@ func TestJoin_SurvivesInviterCrashDuringAdmission(t *testing.T) {
 // already has one, using her existing account and password. The circle must gain a box but no
 // house, and no space may count the two boxes as two houses.
 func TestJoin_SecondBoxInSameHouse(t *testing.T) {
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
-		c.oak.MustWrite("zoe", "/before.txt", []byte("before"))
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
+		c.Oak.MustWrite("zoe", "/before.txt", []byte("before"))
 		place := circle.BoxLocation{HouseName: "mill lane", BoxName: "barn", IsExistingHouse: true}
-		barn := c.StartBox(place.BoxName, "Mill Lane", c.millRouter.AddMachine())
-		barn.JoinAs(c.hill, place, "zoe")
+		barn := c.StartBox(place.BoxName, "Mill Lane", c.MillRouter.AddMachine())
+		barn.JoinAs(c.Hill, place, "zoe")
 		c.WaitForReplication(3, 5*time.Minute)
-		r := c.oak.Circle().Roster()
-		zoe, err := c.oak.Circle().Account("zoe")
+		r := c.Oak.Circle().Roster()
+		zoe, err := c.Oak.Circle().Account("zoe")
 		if err != nil {
 			t.Fatal(err)
 		}

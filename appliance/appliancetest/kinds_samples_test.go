@@ -12,6 +12,8 @@ import (
 	"image"
 	"image/jpeg"
 	"io"
+	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -23,10 +25,12 @@ import (
 	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/feature/backups/backup"
 	"redhen/appliance/feature/buckets/bucket"
+	"redhen/appliance/feature/buckets/bucketstest"
 	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/feature/services/email"
 	"redhen/appliance/feature/services/oidc"
 	"redhen/appliance/feature/services/service"
+	"redhen/appliance/feature/services/servicestest"
 	"redhen/appliance/feature/sharing/sharelink"
 	"redhen/appliance/feature/sitehost/site"
 	"redhen/appliance/files/space"
@@ -68,7 +72,7 @@ type sampleOwner struct {
 
 func newSampleOwner(t *testing.T, box *appliancetest.Box, login string, members ...circlestate.SpaceMember) *sampleOwner {
 	box.AddAccount(login)
-	return &sampleOwner{t: t, box: box, login: login, id: mustAccountID(t, box, login), members: members, samples: map[*datakind.Kind]*kindSample{}}
+	return &sampleOwner{t: t, box: box, login: login, id: appliancetest.MustAccountID(t, box, login), members: members, samples: map[*datakind.Kind]*kindSample{}}
 }
 
 // createSamples creates an item of every kind. It fails for a kind that has no sample.
@@ -107,22 +111,13 @@ func (o *sampleOwner) propose(c circlestate.Command) {
 	}
 }
 
-func readCircleState[T any](t *testing.T, b *appliancetest.Box, read func(circlestate.View) T) (result T) {
-	must(t, b.RaftNode().ViewCircleState(func(v circlestate.View) error { result = read(v); return nil }))
-	return result
-}
-
-func spaceRecord(t *testing.T, b *appliancetest.Box, id ident.ShardID) circlestate.Space {
-	return readCircleState(t, b, func(v circlestate.View) circlestate.Space { s, _ := v.Space(id); return s })
-}
-
 func (o *sampleOwner) account(b *appliancetest.Box) circlestate.Account {
-	return readCircleState(o.t, b, func(v circlestate.View) circlestate.Account { a, _ := v.Account(o.id); return a })
+	return appliancetest.ReadCircleState(o.t, b, func(v circlestate.View) circlestate.Account { a, _ := v.Account(o.id); return a })
 }
 
 // open opens a space as its current owner.
 func (o *sampleOwner) open(b *appliancetest.Box, id ident.ShardID) *space.FS {
-	s := spaceRecord(o.t, b, id)
+	s := appliancetest.SpaceRecord(o.t, b, id)
 	files, err := b.Space(o.t.Context(), s.OwnerID, s.Name)
 	must(o.t, err)
 	return files
@@ -257,22 +252,22 @@ func (o *sampleOwner) createContent(k *datakind.Kind, s *kindSample) bool {
 
 // installProgram creates a hosted service with data.
 func (o *sampleOwner) installProgram(s *kindSample) {
-	h := createHostedRecords(o.t, o.box, o.id, o.login+"-forum", circlestate.Variable{Name: "MODE", Value: "open"})
-	o.noteWrite(nil, errors.Join(h.put(h.store(o.box), "sample", o.body()), h.saveSnapshot(h.store(o.box), s.trace)))
-	s.ref = circlestate.CredentialRef{Kind: circlestate.CredProgram, ID: append(binary.BigEndian.AppendUint64(nil, uint64(o.share(h.id, nil))), o.box.ID()...)}
+	h := servicestest.CreateHostedRecords(o.t, o.box, o.id, o.login+"-forum", circlestate.Variable{Name: "MODE", Value: "open"})
+	o.noteWrite(nil, errors.Join(h.Put(h.Store(o.box), "sample", o.body()), h.SaveSnapshot(h.Store(o.box), s.trace)))
+	s.ref = circlestate.CredentialRef{Kind: circlestate.CredProgram, ID: append(binary.BigEndian.AppendUint64(nil, uint64(o.share(h.ID, nil))), o.box.ID()...)}
 	s.state = func(b *appliancetest.Box) string {
-		data := digestOf(h.store(b).Open(o.t.Context(), "sample"))
-		if data != "" && spaceRecord(o.t, b, h.id).Program().IsStopped {
+		data := digestOf(h.Store(b).Open(o.t.Context(), "sample"))
+		if data != "" && appliancetest.SpaceRecord(o.t, b, h.ID).Program().IsStopped {
 			return string(datakind.Stopped)
 		}
-		return stateIf(h.hasValidClientSecret(b), data)
+		return stateIf(h.HasValidClientSecret(b), data)
 	}
 }
 
 // shareMember returns the user with whom a folder and the library are shared: the first member, or
 // else the keeper of the box.
 func (o *sampleOwner) shareMember() ident.AccountID {
-	return readCircleState(o.t, o.box, func(v circlestate.View) ident.AccountID {
+	return appliancetest.ReadCircleState(o.t, o.box, func(v circlestate.View) ident.AccountID {
 		box, _ := v.Roster().Box(o.box.ID())
 		return append(o.members, circlestate.SpaceMember{Account: box.KeeperID})[0].Account
 	})
@@ -309,7 +304,7 @@ func (o *sampleOwner) serviceName() string { return o.login + "-wiki" }
 // createLink creates a share link, which works if visitors can open it and its address can be shown.
 func (o *sampleOwner) createLink(id ident.ShardID, path string) {
 	ctx, s := o.t.Context(), o.current
-	link, err := shareLinksOf(o.box).Create(ctx, o.id, sharelink.CreateOptions{Space: spaceRecord(o.t, o.box, id).Name, Path: path, Settings: sharelink.Settings{AllowView: true}})
+	link, err := shareLinksOf(o.box).Create(ctx, o.id, sharelink.CreateOptions{Space: appliancetest.SpaceRecord(o.t, o.box, id).Name, Path: path, Settings: sharelink.Settings{AllowView: true}})
 	must(o.t, err)
 	s.trace, _ = shareLinksOf(o.box).URLKey(link)
 	s.ref = circlestate.CredentialRef{Kind: circlestate.CredLink, Account: o.id, ID: link.KeyHash[:]}
@@ -349,7 +344,7 @@ func (o *sampleOwner) createCredential(k *datakind.Kind, s *kindSample) bool {
 			return worksIf(b.Authenticator().CheckPassword(ctx, o.login, s.trace))
 		}
 	case datakind.AccessKeys:
-		key := newBucketKey(o.t, o.box, o.id, bucket.KeyOptions{})
+		key := bucketstest.NewKey(o.t, o.box, o.id, bucket.KeyOptions{})
 		s.trace, s.state = key.Secret, func(b *appliancetest.Box) string {
 			if found, err := bucketsOf(b).LookupKey(ctx, key.ID); !found.IsExposed {
 				return worksIf(nil, err)
@@ -384,13 +379,13 @@ func (o *sampleOwner) createCredential(k *datakind.Kind, s *kindSample) bool {
 	case datakind.AlbumLinks:
 		o.createLink(o.samples[datakind.Albums].space, "/")
 	case datakind.ProgramSecrets:
-		h := hostedRecords{o.t, o.login + "-forum", o.id, o.samples[datakind.Programs].space}
-		err = h.edit(o.box, func(p *circlestate.Program) { p.Env = append(p.Env, secretVariable("KEY", s.trace)) })
-		s.state = h.environment
+		h := servicestest.HostedRecords{o.t, o.login + "-forum", o.id, o.samples[datakind.Programs].space}
+		err = h.Edit(o.box, func(p *circlestate.Program) { p.Env = append(p.Env, servicestest.SecretVariable("KEY", s.trace)) })
+		s.state = h.Environment
 	case datakind.ClientSecrets:
 		s.trace, err = servicesOf(o.box).ResetClientSecret(ctx, o.id, o.serviceName())
 		s.state = func(b *appliancetest.Box) string {
-			refusal := oidcClient{o.t, o.serviceName(), s.trace}.redeem(b, "no such code").Error
+			refusal := refusalOfUnknownCode(o.t, b, o.serviceName(), s.trace)
 			return stateIf(refusal == "invalid_grant", "authenticates")
 		}
 	}
@@ -409,7 +404,7 @@ func (o *sampleOwner) putVaultValue(dir string) {
 // sealedState describes the sealed values below a name.
 func (o *sampleOwner) sealedState(below string) func(*appliancetest.Box) string {
 	return func(b *appliancetest.Box) string {
-		return readCircleState(o.t, b, func(v circlestate.View) (state string) {
+		return appliancetest.ReadCircleState(o.t, b, func(v circlestate.View) (state string) {
 			for _, name := range v.SealedValueNames(below) {
 				value, _ := v.SealedValue(name)
 				state += fmt.Sprintf("%s %.4x ", name, sha256.Sum256(value.Value))
@@ -434,18 +429,20 @@ func (o *sampleOwner) createCircleSetting(k *datakind.Kind, s *kindSample) bool 
 		s.state = func(b *appliancetest.Box) string { to, _ := b.Core().Alerts.Contact(o.id); return to.EmailAddress }
 	case datakind.PublicBuckets:
 		id := o.samples[datakind.Buckets].space
-		must(o.t, bucketsOf(o.box).SetPublic(ctx, o.id, spaceRecord(o.t, o.box, id).Name, []string{s.trace}, true))
+		must(o.t, bucketsOf(o.box).SetPublic(ctx, o.id, appliancetest.SpaceRecord(o.t, o.box, id).Name, []string{s.trace}, true))
 		s.ref = circlestate.CredentialRef{Kind: circlestate.CredPublicBucket, Account: o.id, ID: append(binary.BigEndian.AppendUint64(nil, uint64(id)), o.box.ID()...)}
 		s.state = func(b *appliancetest.Box) string {
-			return strings.Join(spaceRecord(o.t, b, id).Bucket.PublicPrefixes, " ")
+			return strings.Join(appliancetest.SpaceRecord(o.t, b, id).Bucket.PublicPrefixes, " ")
 		}
 	case datakind.Domains:
 		id := o.samples[datakind.Sites].space
-		must(o.t, sitesOf(o.box).AddDomain(ctx, o.id, spaceRecord(o.t, o.box, id).Name, s.trace+".example"))
-		s.state = func(b *appliancetest.Box) string { return strings.Join(spaceRecord(o.t, b, id).Site.Domains, " ") }
+		must(o.t, sitesOf(o.box).AddDomain(ctx, o.id, appliancetest.SpaceRecord(o.t, o.box, id).Name, s.trace+".example"))
+		s.state = func(b *appliancetest.Box) string {
+			return strings.Join(appliancetest.SpaceRecord(o.t, b, id).Site.Domains, " ")
+		}
 	case datakind.SigningKey: // the circle creates it for the first service
 		s.state = func(b *appliancetest.Box) string {
-			_, modulus, _ := strings.Cut(newHTTPSSession(o.t, b).Get(oidc.KeysPath).Body, `"n":`)
+			_, modulus, _ := strings.Cut(appliancetest.NewHTTPSSession(o.t, b).Get(oidc.KeysPath).Body, `"n":`)
 			return fmt.Sprintf("%.20s", modulus)
 		}
 	case datakind.CircleSecret:
@@ -474,9 +471,27 @@ func (o *sampleOwner) createCircleSetting(k *datakind.Kind, s *kindSample) bool 
 	case datakind.ActivityLog:
 		o.propose(circlestate.Command{LogEvent: &circlestate.Event{Type: s.trace}})
 		s.state = func(b *appliancetest.Box) string {
-			events := readCircleState(o.t, b, func(v circlestate.View) []circlestate.Event { return v.Events(circlestate.MaxEvents) })
+			events := appliancetest.ReadCircleState(o.t, b, func(v circlestate.View) []circlestate.Event { return v.Events(circlestate.MaxEvents) })
 			return stateIf(slices.ContainsFunc(events, func(e circlestate.Event) bool { return e.Type == s.trace }), "logged")
 		}
 	}
 	return s.state != nil
+}
+
+// refusalOfUnknownCode returns the OAuth error with which a box refuses a service's request to
+// redeem an authorization code that does not exist.
+func refusalOfUnknownCode(t *testing.T, b *appliancetest.Box, clientID, secret string) string {
+	form := url.Values{
+		"grant_type":   {"authorization_code"},
+		"code":         {"no such code"},
+		"redirect_uri": {"https://wiki.example/callback?from=redhen"},
+	}
+	got := appliancetest.NewHTTPSSession(t, b).Do("POST", oidc.TokenPath, strings.NewReader(form.Encode()),
+		"Authorization", appliancetest.BasicAuth(clientID, secret), "Content-Type", "application/x-www-form-urlencoded")
+	var response struct{ Error string }
+	err := json.Unmarshal([]byte(got.Body), &response)
+	if err != nil || got.StatusCode == http.StatusOK || response.Error == "" {
+		t.Errorf("token response: %d %s", got.StatusCode, got.Body)
+	}
+	return response.Error
 }

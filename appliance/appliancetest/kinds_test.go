@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/merges/mergestest"
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
 	"redhen/raftnode"
@@ -21,22 +22,6 @@ import (
 
 // The tests in this file run an item of every kind in package datakind through one event each, and
 // check what the kind's entry states.
-
-// withDatedCircle is like withWebCircle, but at a date that boxes accept, which share links need.
-func withDatedCircle(t *testing.T, keepers []string, fn func(v webCircleEnv, boxes []*appliancetest.Box)) {
-	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
-		time.Sleep(30 * 365 * 24 * time.Hour)
-		first := startBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", keepers[0], w.Net.AddMachine())
-		for i, keeper := range keepers[1:] {
-			name := []string{"oak", "elm"}[i]
-			w.StartBox(name, name+" house", w.Net.AddMachine()).Join(first, keeper)
-		}
-		first.AddAccount("robin")
-		w.WaitForReplication(len(keepers), 5*time.Minute)
-		w.WaitSettled()
-		fn(webCircleEnv{w, t}, w.Boxes())
-	})
-}
 
 // want waits until box b shows that an event has had the effect e on the user's item of kind k.
 func (o *sampleOwner) want(b *appliancetest.Box, k *datakind.Kind, e datakind.Effect) {
@@ -61,7 +46,7 @@ func (o *sampleOwner) want(b *appliancetest.Box, k *datakind.Kind, e datakind.Ef
 // kept is not checked too early. It also checks that every sealed value belongs to a kind.
 func (o *sampleOwner) settle(b *appliancetest.Box) {
 	time.Sleep(time.Minute)
-	for _, name := range readCircleState(o.t, b, func(v circlestate.View) []string { return v.SealedValueNames("") }) {
+	for _, name := range appliancetest.ReadCircleState(o.t, b, func(v circlestate.View) []string { return v.SealedValueNames("") }) {
 		if datakind.OfSealedValue(name) == datakind.Unknown && !slices.Contains([]string{"absences", "restored"}, name) {
 			o.t.Errorf("the sealed value %s belongs to no kind", name)
 		}
@@ -69,8 +54,8 @@ func (o *sampleOwner) settle(b *appliancetest.Box) {
 }
 
 func TestKinds_Theft(t *testing.T) {
-	withDatedCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, mill := v.t, boxes[0]
+	appliancetest.WithDatedCircle(t, testFeatures, []string{"anna", "bela", "cleo"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, mill := v.T, boxes[0]
 		there, elsewhere := newSampleOwner(t, boxes[2], "sam").createSamples(), newSampleOwner(t, mill, "kim").createSamples()
 		v.WaitSettled()
 		there.recordStates()
@@ -108,11 +93,11 @@ func TestKinds_Theft(t *testing.T) {
 
 // A secret that a merge has brought has no origin, like one from before format level 4.
 func TestKinds_TheftReviewsClientSecretOfUnknownOrigin(t *testing.T) {
-	withDatedCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, mill := v.t, boxes[0]
+	appliancetest.WithDatedCircle(t, testFeatures, []string{"anna", "bela", "cleo"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, mill := v.T, boxes[0]
 		id := ident.NewShardID()
 		must(t, sitesOf(mill).CreateSpace(t.Context(), circlestate.Space{
-			ID: id, Name: "wiki", OwnerID: mustAccountID(t, mill, "robin"), Bucket: &circlestate.Bucket{},
+			ID: id, Name: "wiki", OwnerID: appliancetest.MustAccountID(t, mill, "robin"), Bucket: &circlestate.Bucket{},
 			Site: &circlestate.Site{Service: &circlestate.Service{ClientSecretHash: [32]byte{1}}},
 		}))
 		for _, keeper := range []string{"anna", "bela"} {
@@ -125,7 +110,7 @@ func TestKinds_TheftReviewsClientSecretOfUnknownOrigin(t *testing.T) {
 		field := anna.Get("/circle/review").WantText("@review.item.8|title=wiki|box=elm", "@review.revoke.8").Matches(`name="(r8[^"]*)" value="revoke"`)[0]
 		anna.PostWithPassword("/circle/review", "anna", field, "revoke").WantNo("@review.item.8")
 		anna.Get("/circle/log").WantText("@credential.8|service=wiki")
-		if spaceRecord(t, mill, id).Site.Service.ClientSecretHash != [32]byte{} {
+		if appliancetest.SpaceRecord(t, mill, id).Site.Service.ClientSecretHash != [32]byte{} {
 			t.Error("the service still has its client secret")
 		}
 	})
@@ -148,8 +133,8 @@ func splitEffects(k *datakind.Kind, madeWhereLeft bool) (old, left datakind.Effe
 }
 
 func TestKinds_Split(t *testing.T) {
-	withDatedCircle(t, []string{"anna", "bela"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, stays, leaves := v.t, boxes[0], boxes[1]
+	appliancetest.WithDatedCircle(t, testFeatures, []string{"anna", "bela"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, stays, leaves := v.T, boxes[0], boxes[1]
 		sam := newSampleOwner(t, leaves, "sam").createSamples()
 		v.WaitForReplication(2, 3*time.Minute)
 		sam.recordStates()
@@ -169,8 +154,8 @@ func TestKinds_Split(t *testing.T) {
 		}
 
 		// A reunion keeps whatever both circles have kept.
-		requestMerge(v.Env, leaves, stays, stays.CreateTicket(), "yes")
-		restartIntoMergedCircle(v.Env, leaves, stays)
+		mergestest.RequestMerge(v.Env, leaves, stays, stays.CreateTicket(), "yes")
+		mergestest.RestartIntoMergedCircle(v.Env, leaves, stays)
 		v.WaitForReplication(2, 3*time.Minute)
 		sam.settle(stays)
 		for _, k := range datakind.All() {
@@ -183,12 +168,12 @@ func TestKinds_Split(t *testing.T) {
 }
 
 func TestKinds_Merge(t *testing.T) {
-	withDatedCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		mill, oak := boxes[0], startBoxWithCircle(v.Env, "oak", "Oak Street", "Ducks", "bert", v.Net.AddMachine())
-		sam := newSampleOwner(v.t, oak, "sam").createSamples()
+	appliancetest.WithDatedCircle(t, testFeatures, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		mill, oak := boxes[0], appliancetest.StartBoxWithCircle(v.Env, "oak", "Oak Street", "Ducks", "bert", v.Net.AddMachine())
+		sam := newSampleOwner(v.T, oak, "sam").createSamples()
 		sam.recordStates()
-		requestMerge(v.Env, oak, mill, mill.CreateTicket(), "yes")
-		restartIntoMergedCircle(v.Env, oak, mill)
+		mergestest.RequestMerge(v.Env, oak, mill, mill.CreateTicket(), "yes")
+		mergestest.RestartIntoMergedCircle(v.Env, oak, mill)
 		v.WaitForReplication(2, 3*time.Minute)
 		sam.settle(mill)
 		for _, k := range datakind.All() {
@@ -198,10 +183,10 @@ func TestKinds_Merge(t *testing.T) {
 }
 
 func TestKinds_Removal(t *testing.T) {
-	withDatedCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, box := v.t, boxes[0]
-		viewer := circlestate.SpaceMember{Account: mustAccountID(t, box, "robin"), Permission: circlestate.PermissionView}
-		manager := circlestate.SpaceMember{Account: mustAccountID(t, box, "anna"), Permission: circlestate.PermissionManage}
+	appliancetest.WithDatedCircle(t, testFeatures, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, box := v.T, boxes[0]
+		viewer := circlestate.SpaceMember{Account: appliancetest.MustAccountID(t, box, "robin"), Permission: circlestate.PermissionView}
+		manager := circlestate.SpaceMember{Account: appliancetest.MustAccountID(t, box, "anna"), Permission: circlestate.PermissionManage}
 		alone, shared := newSampleOwner(t, box, "sam", viewer).createSamples(), newSampleOwner(t, box, "kim", viewer, manager).createSamples()
 		alone.recordStates()
 		shared.recordStates()
@@ -226,7 +211,7 @@ func TestKinds_Removal(t *testing.T) {
 					continue
 				}
 				o.want(box, k, datakind.Kept)
-				if s := spaceRecord(t, box, o.samples[k].space); s.OwnerID != heirs[i] || strings.Contains(asked, `value="`+s.Name+`"`) != (s.OwnerID == o.id) {
+				if s := appliancetest.SpaceRecord(t, box, o.samples[k].space); s.OwnerID != heirs[i] || strings.Contains(asked, `value="`+s.Name+`"`) != (s.OwnerID == o.id) {
 					t.Errorf("%s of %s: the owner is %s, want %s, and keepers are asked only if that is still %s", k.Name, o.login, s.OwnerID, heirs[i], o.id)
 				}
 			}
@@ -242,10 +227,10 @@ func TestKinds_Removal(t *testing.T) {
 }
 
 func TestKinds_Quota(t *testing.T) {
-	withDatedCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, box := v.t, boxes[0]
+	appliancetest.WithDatedCircle(t, testFeatures, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, box := v.T, boxes[0]
 		free, limited := newSampleOwner(t, box, "sam").createSamples(), newSampleOwner(t, box, "kim")
-		must(t, box.Circle().UpdateBoxSettings(t.Context(), mustAccountID(t, box, "anna"), func(s *circlestate.BoxSettings) {
+		must(t, box.Circle().UpdateBoxSettings(t.Context(), appliancetest.MustAccountID(t, box, "anna"), func(s *circlestate.BoxSettings) {
 			s.AccountQuotas = map[ident.AccountID]int64{limited.id: sampleBytes}
 		}))
 		limited.createSamples()
@@ -264,8 +249,8 @@ func TestKinds_Quota(t *testing.T) {
 }
 
 func TestKinds_Export(t *testing.T) {
-	withDatedCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, sam := v.t, newSampleOwner(v.t, boxes[0], "sam").createSamples()
+	appliancetest.WithDatedCircle(t, testFeatures, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, sam := v.T, newSampleOwner(v.T, boxes[0], "sam").createSamples()
 		sam.recordStates()
 		body := boxes[0].LoggedInBrowser("sam").Get("/me/export").WantStatus(200).Body
 		archive, err := zip.NewReader(strings.NewReader(body), int64(len(body)))

@@ -16,9 +16,9 @@ import (
 
 func TestLogout_DuringPartitionReachesEveryBox(t *testing.T) {
 	testtier.LongOnly(t)
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
 		login := func() string {
-			token, _, err := c.oak.Authenticator().Login(t.Context(), "zoe", appliancetest.PasswordFor("zoe"))
+			token, _, err := c.Oak.Authenticator().Login(t.Context(), "zoe", appliancetest.PasswordFor("zoe"))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -32,26 +32,26 @@ func TestLogout_DuringPartitionReachesEveryBox(t *testing.T) {
 				return otherErr == nil && errors.Is(err, account.ErrInvalidSession)
 			}
 		}
-		c.mill.Stop()
-		c.hill.Stop()
+		c.Mill.Stop()
+		c.Hill.Stop()
 		time.Sleep(20 * time.Second)
-		if replicated := c.oak.Authenticator().Logout(t.Context(), token); replicated || !isLoggedOut(c.oak)() {
+		if replicated := c.Oak.Authenticator().Logout(t.Context(), token); replicated || !isLoggedOut(c.Oak)() {
 			t.Fatalf("not over here, or said to be everywhere: %v", replicated)
 		}
-		c.oak.Crash()
-		c.oak.Start()
-		c.WaitUntil("it is over after a power cut", time.Second, isLoggedOut(c.oak))
-		c.mill.Start()
-		c.hill.Start()
+		c.Oak.Crash()
+		c.Oak.Start()
+		c.WaitUntil("it is over after a power cut", time.Second, isLoggedOut(c.Oak))
+		c.Mill.Start()
+		c.Hill.Start()
 		for _, b := range c.Boxes() {
 			c.WaitUntil("it is over at "+b.Name, 2*time.Minute, isLoggedOut(b))
 		}
-		c.oak.Stop()
-		file := filepath.Join(c.oak.StateDir, statedir.RevokedSessionsFile)
+		c.Oak.Stop()
+		file := filepath.Join(c.Oak.StateDir, statedir.RevokedSessionsFile)
 		if err := atomicfile.RemoveWithBackup(file); err != nil {
 			t.Fatal(err)
 		}
-		c.oak.Start()
-		c.WaitUntil("the file is back", time.Minute, func() bool { _, err := os.Stat(file); return err == nil && isLoggedOut(c.oak)() })
+		c.Oak.Start()
+		c.WaitUntil("the file is back", time.Minute, func() bool { _, err := os.Stat(file); return err == nil && isLoggedOut(c.Oak)() })
 	})
 }

@@ -18,7 +18,7 @@ import (
 // the box without a network connection. The box must report that it has lost its circle state, and
 // must recover completely once it is reconnected.
 func checkRecoveryFromLostFiles(w *appliancetest.Env, b *appliancetest.Box, names ...string) {
-	t, path, body := w.T, "/"+time.Now().Format("150405"), randomBytes(byte(len(names)), 100<<10)
+	t, path, body := w.T, "/"+time.Now().Format("150405"), appliancetest.RandomBytes(byte(len(names)), 100<<10)
 	b.MustWrite(b.KeeperLogin, path, body)
 	w.WaitForReplication(len(w.Boxes()), time.Minute)
 	id, shards := b.ID(), len(b.ShardIDs())
@@ -54,9 +54,9 @@ func checkRecoveryFromLostFiles(w *appliancetest.Env, b *appliancetest.Box, name
 
 func TestRecovery_OneOfThreeBoxesLosesAllStates(t *testing.T) {
 	testtier.LongOnly(t)
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
-		checkRecoveryFromLostFiles(c.Env, c.mill, statedir.ShardsDir)
-		checkRecoveryFromLostFiles(c.Env, c.mill, statedir.ShardsDir, statedir.RaftLogDir, statedir.SignedBoxInfoFile, statedir.KeyFile)
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
+		checkRecoveryFromLostFiles(c.Env, c.Mill, statedir.ShardsDir)
+		checkRecoveryFromLostFiles(c.Env, c.Mill, statedir.ShardsDir, statedir.RaftLogDir, statedir.SignedBoxInfoFile, statedir.KeyFile)
 	})
 }
 

@@ -21,9 +21,9 @@ func shareWithEditors(t *testing.T, box *appliancetest.Box, owner, path string, 
 	testkit.Value(testkit.Value(box.OpenUserSpace(t.Context(), owner)).EnsureFolder(t.Context(), path))
 	var members []circlestate.SpaceMember
 	for _, login := range editors {
-		members = append(members, circlestate.SpaceMember{Account: mustAccountID(t, box, login), Permission: circlestate.PermissionAdd, CanEdit: true})
+		members = append(members, circlestate.SpaceMember{Account: appliancetest.MustAccountID(t, box, login), Permission: circlestate.PermissionAdd, CanEdit: true})
 	}
-	return testkit.Value(albumsOf(box).ShareFolder(t.Context(), mustAccountID(t, box, owner), path, members)).SpaceName
+	return testkit.Value(albumsOf(box).ShareFolder(t.Context(), appliancetest.MustAccountID(t, box, owner), path, members)).SpaceName
 }
 
 // TestMemberStatus_CoversUploadsUntilTheMemberDismissesTheirLoss follows a member's upload that does
@@ -35,11 +35,11 @@ func TestMemberStatus_CoversUploadsUntilTheMemberDismissesTheirLoss(t *testing.T
 		oak.AddAccount("eddi")
 		share := shareWithEditors(t, oak, "ada", "/Family", "zoe", "eddi")
 		w.WaitForReplication(2, 5*time.Minute)
-		zoeID := mustAccountID(t, oak, "zoe")
-		rewindFiles{t, testkit.Value(oak.Space(t.Context(), zoeID, share))}.mustPut("/thesis.bin", string(randomBytes(1, 16<<20)))
+		zoeID := appliancetest.MustAccountID(t, oak, "zoe")
+		appliancetest.RewindFiles{t, testkit.Value(oak.Space(t.Context(), zoeID, share))}.MustPut("/thesis.bin", string(appliancetest.RandomBytes(1, 16<<20)))
 		oak.LoggedInBrowser("zoe").Get("/").WantNo("@calm.safe")
 		time.Sleep(20 * time.Second)
-		must(t, albumsOf(oak).SetMemberPermission(t.Context(), mustAccountID(t, oak, "ada"), share, circlestate.SpaceMember{Account: zoeID}))
+		must(t, albumsOf(oak).SetMemberPermission(t.Context(), appliancetest.MustAccountID(t, oak, "ada"), share, circlestate.SpaceMember{Account: zoeID}))
 		for _, box := range boxes {
 			box.LoggedInBrowser("zoe").Get("/").WantText("@calm.shared").WantNo("@calm.safe")
 			box.LoggedInBrowser("zoe").Get("/storage").WantText("@storage.backup.waiting")
@@ -70,9 +70,9 @@ func TestMemberStatus_NamesLostFilesAsTheMemberKnowsThem(t *testing.T) {
 		b.AddAccount("zoe")
 		b.AddAccount("eddi")
 		share := shareWithEditors(t, b.Box, "ada", "/Outer/Family", "zoe", "eddi")
-		member := rewindFiles{t, testkit.Value(b.Space(t.Context(), mustAccountID(t, b.Box, "zoe"), share))}
-		member.mustPut("/thesis.bin", string(randomBytes(2, 50_000)))
-		member.mustPut("/draft.bin", string(randomBytes(3, 50_000)))
+		member := appliancetest.RewindFiles{t, testkit.Value(b.Space(t.Context(), appliancetest.MustAccountID(t, b.Box, "zoe"), share))}
+		member.MustPut("/thesis.bin", string(appliancetest.RandomBytes(2, 50_000)))
+		member.MustPut("/draft.bin", string(appliancetest.RandomBytes(3, 50_000)))
 		owner := testkit.Value(b.OpenUserSpace(t.Context(), "ada"))
 		testkit.Value(owner.Move(t.Context(), "/Outer/Family/draft.bin", "/Outer/evidence.bin", space.MoveOptions{}))
 		b.Stop()

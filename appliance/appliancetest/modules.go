@@ -7,6 +7,9 @@ import (
 	"redhen/appliance/core"
 )
 
+// FeatureFunc returns the features of a box that is about to start.
+type FeatureFunc func(*Box) core.FeatureList
+
 // AnyBox is a running [Box], or a value that embeds one.
 type AnyBox interface{ Modules() []core.Module }
 

@@ -81,91 +81,91 @@ func (d desktopClient) listFolder(box *appliancetest.Box, p string) map[string]m
 }
 
 func TestNextcloud_MountsAlbumsAsFolders(t *testing.T) {
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
 		c.WaitSettled()
 		jar, _ := cookiejar.New(nil) // never fails
-		app, ada, zoe := desktopClient{t, jar}, lookUpAccountID(t, c.oak, "ada"), lookUpAccountID(t, c.oak, "zoe")
-		wedding, err := albumsOf(c.oak).CreateAlbum(t.Context(), ada, album.CreateOptions{Title: "Wedding", Members: []circlestate.SpaceMember{{Account: zoe, Permission: circlestate.PermissionAdd}}})
+		app, ada, zoe := desktopClient{t, jar}, lookUpAccountID(t, c.Oak, "ada"), lookUpAccountID(t, c.Oak, "zoe")
+		wedding, err := albumsOf(c.Oak).CreateAlbum(t.Context(), ada, album.CreateOptions{Title: "Wedding", Members: []circlestate.SpaceMember{{Account: zoe, Permission: circlestate.PermissionAdd}}})
 		must(t, err)
 		app.exerciseAlbum(c)
 
-		before := app.listFolder(c.mill, "/")
-		must(t, albumsOf(c.oak).SetMemberPermission(t.Context(), ada, wedding.SpaceName, circlestate.SpaceMember{Account: zoe, Permission: circlestate.PermissionView}))
-		if now := app.listFolder(c.mill, "/"); now["/"]["getetag"] == before["/"]["getetag"] || now["/Wedding (ada)/"]["permissions"] != "SGNV" {
+		before := app.listFolder(c.Mill, "/")
+		must(t, albumsOf(c.Oak).SetMemberPermission(t.Context(), ada, wedding.SpaceName, circlestate.SpaceMember{Account: zoe, Permission: circlestate.PermissionView}))
+		if now := app.listFolder(c.Mill, "/"); now["/"]["getetag"] == before["/"]["getetag"] || now["/Wedding (ada)/"]["permissions"] != "SGNV" {
 			t.Errorf("with a smaller right: %v, before %v", now, before)
 		}
-		app.mustRequest(403, c.mill, "PUT", "/Wedding (ada)/more.txt", "more")
+		app.mustRequest(403, c.Mill, "PUT", "/Wedding (ada)/more.txt", "more")
 
-		c.oak.MustWrite("zoe", "/wedding (ADA)", []byte("her own"))
-		if now := app.listFolder(c.oak, "/"); now["/wedding (ADA)"] == nil || now["/Wedding (ada "+wedding.ID.String()[:4]+")/"] == nil {
+		c.Oak.MustWrite("zoe", "/wedding (ADA)", []byte("her own"))
+		if now := app.listFolder(c.Oak, "/"); now["/wedding (ADA)"] == nil || now["/Wedding (ada "+wedding.ID.String()[:4]+")/"] == nil {
 			t.Errorf("beside a name of her own: %v", now)
 		}
 		app.checkListingsOmitNoAlbum(c, ada, zoe)
 	})
 }
 
-func (d desktopClient) exerciseAlbum(c threeHouseEnv) {
+func (d desktopClient) exerciseAlbum(c appliancetest.ThreeHouses) {
 	t := d.t
 	var picture bytes.Buffer
 	must(t, png.Encode(&picture, image.NewGray(image.Rect(0, 0, 40, 30))))
-	empty := d.listFolder(c.mill, "/")
+	empty := d.listFolder(c.Mill, "/")
 	if row := empty["/Wedding (ada)/"]; row["permissions"] != "SGNVCK" || row["owner-id"] != "ada" {
 		t.Fatalf("the top folder: %v", empty)
 	}
 	const uploadDir = "/remote.php/dav/uploads/zoe/1"
-	d.mustRequest(201, c.mill, "MKCOL", uploadDir, "")
-	d.mustRequest(201, c.mill, "PUT", uploadDir+"/1", picture.String())
-	d.mustRequest(201, c.mill, "MOVE", uploadDir+"/.file", "", "Destination", zoeFileHref("/Wedding (ada)/july/kiss.png"), "X-NC-WebDAV-Auto-Mkcol", "1")
-	if now := d.listFolder(c.mill, "/"); now["/"]["getetag"] == empty["/"]["getetag"] || now["/Wedding (ada)/"]["size"] == "0" {
+	d.mustRequest(201, c.Mill, "MKCOL", uploadDir, "")
+	d.mustRequest(201, c.Mill, "PUT", uploadDir+"/1", picture.String())
+	d.mustRequest(201, c.Mill, "MOVE", uploadDir+"/.file", "", "Destination", zoeFileHref("/Wedding (ada)/july/kiss.png"), "X-NC-WebDAV-Auto-Mkcol", "1")
+	if now := d.listFolder(c.Mill, "/"); now["/"]["getetag"] == empty["/"]["getetag"] || now["/Wedding (ada)/"]["size"] == "0" {
 		t.Errorf("after a photo: %v, before %v", now, empty)
 	}
-	kiss := d.listFolder(c.hill, "/Wedding (ada)/july")["/Wedding (ada)/july/kiss.png"]
-	d.mustRequest(200, c.hill, "GET", "/index.php/core/preview?fileId="+kiss["fileid"], "")
+	kiss := d.listFolder(c.Hill, "/Wedding (ada)/july")["/Wedding (ada)/july/kiss.png"]
+	d.mustRequest(200, c.Hill, "GET", "/index.php/core/preview?fileId="+kiss["fileid"], "")
 
-	d.mustRequest(201, c.mill, "COPY", "/Wedding (ada)/july/kiss.png", "", "Destination", zoeFileHref("/own.png"))
+	d.mustRequest(201, c.Mill, "COPY", "/Wedding (ada)/july/kiss.png", "", "Destination", zoeFileHref("/own.png"))
 	search := `<d:basicsearch><d:select>` + clientPropsXML + `</d:select><d:from><d:scope><d:href>/files/zoe</d:href></d:scope></d:from>` +
 		`<d:where><d:like><d:prop><d:getcontenttype/></d:prop><d:literal>image/%</d:literal></d:like></d:where></d:basicsearch>`
-	found := parseMultistatus(d.mustRequest(207, c.mill, "SEARCH", "/remote.php/dav", wrapInXMLElement("d:searchrequest", search)))
+	found := parseMultistatus(d.mustRequest(207, c.Mill, "SEARCH", "/remote.php/dav", wrapInXMLElement("d:searchrequest", search)))
 	if len(found) != 2 || found["/Wedding (ada)/july/kiss.png"]["fileid"] != kiss["fileid"] {
 		t.Errorf("the page of photos: %v", found)
 	}
-	d.mustRequest(201, c.mill, "MOVE", "/own.png", "", "Destination", zoeFileHref("/Wedding (ada)/moved.png"))
-	d.mustRequest(404, c.mill, "GET", "/own.png", "")
-	d.mustRequest(403, c.mill, "DELETE", "/Wedding (ada)", "")
-	d.mustRequest(403, c.mill, "MOVE", "/Wedding (ada)", "", "Destination", zoeFileHref("/Other"))
+	d.mustRequest(201, c.Mill, "MOVE", "/own.png", "", "Destination", zoeFileHref("/Wedding (ada)/moved.png"))
+	d.mustRequest(404, c.Mill, "GET", "/own.png", "")
+	d.mustRequest(403, c.Mill, "DELETE", "/Wedding (ada)", "")
+	d.mustRequest(403, c.Mill, "MOVE", "/Wedding (ada)", "", "Destination", zoeFileHref("/Other"))
 }
 
 // checkListingsOmitNoAlbum checks that the desktop client never gets a listing of its root folder
 // in which an album is missing. An album must stay listed while the only house that stores it is
 // offline. When that house later runs alone, it does not know of an album that was created
 // meanwhile, and must answer with status 503 instead of a listing.
-func (d desktopClient) checkListingsOmitNoAlbum(c threeHouseEnv, ada, zoe ident.AccountID) {
+func (d desktopClient) checkListingsOmitNoAlbum(c appliancetest.ThreeHouses, ada, zoe ident.AccountID) {
 	t, members := d.t, []circlestate.SpaceMember{{Account: zoe, Permission: circlestate.PermissionView}}
 	const id = ident.ShardID(0x7777)
-	carl := lookUpAccountID(t, c.oak, "carl")
-	initialReplicas, err := c.oak.RaftNode().InitialReplicas(id, carl, 1)
+	carl := lookUpAccountID(t, c.Oak, "carl")
+	initialReplicas, err := c.Oak.RaftNode().InitialReplicas(id, carl, 1)
 	must(t, err)
 	far := circlestate.Space{ID: id, Name: circlestate.AlbumSpaceName(id), Title: "Far", OwnerID: carl, DesiredCopyCount: 1, Members: members}
-	_, err = c.oak.RaftNode().ProposeCommand(t.Context(), circlestate.Command{CreateSpace: &circlestate.SpaceSpec{Space: far, Replicas: initialReplicas}})
+	_, err = c.Oak.RaftNode().ProposeCommand(t.Context(), circlestate.Command{CreateSpace: &circlestate.SpaceSpec{Space: far, Replicas: initialReplicas}})
 	must(t, err)
-	d.listFolder(c.oak, "/Far (carl)")
+	d.listFolder(c.Oak, "/Far (carl)")
 
-	c.hill.Stop()
+	c.Hill.Stop()
 	time.Sleep(20 * time.Second)
-	_, err = albumsOf(c.oak).CreateAlbum(t.Context(), ada, album.CreateOptions{Title: "Later", Members: members})
+	_, err = albumsOf(c.Oak).CreateAlbum(t.Context(), ada, album.CreateOptions{Title: "Later", Members: members})
 	must(t, err)
 	time.Sleep(time.Second)
 	start := time.Now()
-	if rows := d.listFolder(c.oak, "/"); rows["/Far (carl)/"]["getetag"] == "" || rows["/Later (ada)/"] == nil || time.Since(start) > 2*time.Second {
+	if rows := d.listFolder(c.Oak, "/"); rows["/Far (carl)/"]["getetag"] == "" || rows["/Later (ada)/"] == nil || time.Since(start) > 2*time.Second {
 		t.Errorf("with an album out of reach, after %v: %v", time.Since(start), rows)
 	}
-	d.mustRequest(503, c.oak, "PROPFIND", "/Far (carl)", "", "Depth", "1")
+	d.mustRequest(503, c.Oak, "PROPFIND", "/Far (carl)", "", "Depth", "1")
 
-	c.mill.Stop()
+	c.Mill.Stop()
 	time.Sleep(20 * time.Second)
-	d.listFolder(c.oak, "/") // oak is the only running box, but it can answer because it knows every album that the client has seen
-	c.oak.Stop()
-	c.hill.Start()
+	d.listFolder(c.Oak, "/") // oak is the only running box, but it can answer because it knows every album that the client has seen
+	c.Oak.Stop()
+	c.Hill.Start()
 	time.Sleep(20 * time.Second)
-	d.mustRequest(503, c.hill, "PROPFIND", "/", "", "Depth", "1")
+	d.mustRequest(503, c.Hill, "PROPFIND", "/", "", "Depth", "1")
 }

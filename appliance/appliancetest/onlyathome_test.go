@@ -9,6 +9,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/merges/mergestest"
 	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/eventlog"
@@ -20,8 +21,8 @@ import (
 // same password.
 func TestOnlyAtHome_CoversEveryFrontendAfterAMerge(t *testing.T) {
 	testtier.LongOnly(t)
-	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
-		oak, mill := startBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine()), startBoxWithCircle(w, "mill", "Mill Lane", "Ducks", "bert", w.Net.AddMachine())
+	appliancetest.WithWebEnv(t, testFeatures, func(t *testing.T, w *appliancetest.Env) {
+		oak, mill := appliancetest.StartBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine()), appliancetest.StartBoxWithCircle(w, "mill", "Mill Lane", "Ducks", "bert", w.Net.AddMachine())
 		oak.AddAccount("dora")
 		mill.AddAccount("dora")
 		for _, login := range []string{"bert", "dora"} {
@@ -33,17 +34,17 @@ func TestOnlyAtHome_CoversEveryFrontendAfterAMerge(t *testing.T) {
 			t.Errorf("events: %v", mill.RecentEvents())
 		}
 		record, appPassword := account.NewAppPassword("bert", "phone")
-		_, err := mill.RaftNode().ProposeCommand(t.Context(), circlestate.Command{AddAppPassword: &circlestate.AddAppPassword{Account: mustAccountID(t, mill, "bert"), AppPassword: record}})
+		_, err := mill.RaftNode().ProposeCommand(t.Context(), circlestate.Command{AddAppPassword: &circlestate.AddAppPassword{Account: appliancetest.MustAccountID(t, mill, "bert"), AppPassword: record}})
 		must(t, err)
-		requestMerge(w, mill, oak, oak.CreateTicket(), "yes")
-		restartIntoMergedCircle(w, mill, oak)
+		mergestest.RequestMerge(w, mill, oak, oak.CreateTicket(), "yes")
+		mergestest.RestartIntoMergedCircle(w, mill, oak)
 		mill.WaitSettled()
 
 		send := func(box *appliancetest.Box, from, route, login, password string, header ...string) pagetest.Response {
 			br := box.NewBrowser()
 			br.ClientAddr, br.SimulateTLS = netip.MustParseAddr(from), true
 			method, path, _ := strings.Cut(route, " ")
-			return br.Do(method, path, nil, append(header, "Authorization", basicAuth(login, password), "Depth", "0", "OCS-APIRequest", "true")...)
+			return br.Do(method, path, nil, append(header, "Authorization", appliancetest.BasicAuth(login, password), "Depth", "0", "OCS-APIRequest", "true")...)
 		}
 		const home, away = "192.168.1.20", "198.51.100.9"
 		password := appliancetest.PasswordFor("bert")
@@ -75,11 +76,11 @@ func TestOnlyAtHome_TellsTheUserWhenTheSocketTurnsItOff(t *testing.T) {
 	withAuditedBox(t, appliancetest.Config{}, func(t *testing.T, _ *appliancetest.Env, b *appliancetest.Box) {
 		ben := b.LoggedInBrowser("ben")
 		ben.PostWithPassword("/me/password-only-at-home", "ben", "turn", "on").WantText("@only-at-home.on.done")
-		newDataUser(t, b, "ada").call("PUT /v1/accounts/ben/password-only-at-home", `{"enabled":false}`).WantStatus(http.StatusForbidden)
-		newDataUser(t, b, "ben").call("PUT /v1/accounts/ben/password-only-at-home", `{}`).WantStatus(http.StatusBadRequest)
+		appliancetest.NewAPIUser(t, b, "ada").Call("PUT /v1/accounts/ben/password-only-at-home", `{"enabled":false}`).WantStatus(http.StatusForbidden)
+		appliancetest.NewAPIUser(t, b, "ben").Call("PUT /v1/accounts/ben/password-only-at-home", `{}`).WantStatus(http.StatusBadRequest)
 		ben.Get("/me").WantText("@only-at-home.on")
 
-		atSocket(t, b, boxapi.SetPasswordOnlyAtHome, boxapi.SetPasswordOnlyAtHomeRequest{Login: "ben", Enabled: new(false)})
+		appliancetest.AtSocket(t, b, boxapi.SetPasswordOnlyAtHome, boxapi.SetPasswordOnlyAtHomeRequest{Login: "ben", Enabled: new(false)})
 		ben.WaitForText("/", "@audit.only-at-home")
 		ben.WaitForText("/circle/log", "@diary.socket-only-at-home").WantText("@diary.home-password-off")
 		ben.Get("/me").WantText("@only-at-home.off")

@@ -14,41 +14,41 @@ import (
 // outage is a disruption that happens to a circle every few weeks.
 type outage struct {
 	name            string
-	simulate        func(c threeHouseEnv)
+	simulate        func(c appliancetest.ThreeHouses)
 	recoveryTimeout time.Duration // after the outage, all houses must reconnect within this time
 }
 
 func commonOutages() []outage {
 	return []outage{
-		{"a box crashes and restarts", func(c threeHouseEnv) {
-			c.hill.Crash()
+		{"a box crashes and restarts", func(c appliancetest.ThreeHouses) {
+			c.Hill.Crash()
 			time.Sleep(20 * time.Second)
-			c.hill.Start()
+			c.Hill.Start()
 		}, 30 * time.Second},
-		{"a router gets another address", func(c threeHouseEnv) {
-			c.hillRouter.ChangeWANAddr()
+		{"a router gets another address", func(c appliancetest.ThreeHouses) {
+			c.HillRouter.ChangeWANAddr()
 			moved := time.Now()
 			c.WaitUntil("hill has new links", time.Minute, func() bool {
-				return !slices.ContainsFunc(c.hill.Host().LinkStatuses(), func(l p2p.LinkStatus) bool {
+				return !slices.ContainsFunc(c.Hill.Host().LinkStatuses(), func(l p2p.LinkStatus) bool {
 					return l.State != p2p.LinkDirect || l.StateChangedAt.Before(moved)
 				})
 			})
 			c.T.Logf("hill has direct links again after %v", time.Since(moved))
 		}, 30 * time.Second},
-		{"the public house is off for two minutes", func(c threeHouseEnv) {
-			c.oak.Crash()
+		{"the public house is off for two minutes", func(c appliancetest.ThreeHouses) {
+			c.Oak.Crash()
 			time.Sleep(2 * time.Minute)
-			c.oak.Start()
+			c.Oak.Start()
 		}, 30 * time.Second},
-		{"the public house restarts as planned", func(c threeHouseEnv) {
-			c.oak.Stop()
+		{"the public house restarts as planned", func(c appliancetest.ThreeHouses) {
+			c.Oak.Stop()
 			time.Sleep(10 * time.Second)
-			c.oak.Start()
+			c.Oak.Start()
 		}, 30 * time.Second},
-		{"the internet of a house is cut for a minute", func(c threeHouseEnv) {
-			c.hillRouter.SetUnplugged(true)
+		{"the internet of a house is cut for a minute", func(c appliancetest.ThreeHouses) {
+			c.HillRouter.SetUnplugged(true)
 			time.Sleep(time.Minute)
-			c.hillRouter.SetUnplugged(false)
+			c.HillRouter.SetUnplugged(false)
 		}, 45 * time.Second},
 	}
 }
@@ -57,9 +57,9 @@ func commonOutages() []outage {
 // new address, and the only house with a public address is off for a while. The circle must recover
 // automatically, writes must continue in the other houses, and no acknowledged write may be lost.
 func TestCircle_RecoversFromCommonOutages(t *testing.T) {
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
 		for _, e := range commonOutages() {
-			writer := startBackgroundWriter(t, c.mill)
+			writer := startBackgroundWriter(t, c.Mill)
 			time.Sleep(5 * time.Second)
 			e.simulate(c)
 			start := time.Now()

@@ -58,7 +58,7 @@ func (w *backgroundWriter) writeFile(ctx context.Context, path string) {
 }
 
 // stopAndVerify stops the writer and checks that every running box has every acknowledged file.
-func (w *backgroundWriter) stopAndVerify(t *testing.T, c threeHouseEnv) {
+func (w *backgroundWriter) stopAndVerify(t *testing.T, c appliancetest.ThreeHouses) {
 	t.Helper()
 	w.stop()
 	writesByCopies := map[int]int{}
@@ -80,11 +80,11 @@ func (w *backgroundWriter) stopAndVerify(t *testing.T, c threeHouseEnv) {
 // not need a second ticket.
 func TestJoin_SurvivesCrashAfterAdmission(t *testing.T) {
 	testtier.LongOnly(t)
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
 		joiner := c.StartBox("late", "Late House", c.Net.AddMachine())
-		a := joiner.StartJoin(c.oak.CreateTicket(), "lena")
-		a.WaitUntilPending(c.oak)
-		if err := c.oak.Circle().Inviter().Approve(t.Context(), joiner.ID()); err != nil {
+		a := joiner.StartJoin(c.Oak.CreateTicket(), "lena")
+		a.WaitUntilPending(c.Oak)
+		if err := c.Oak.Circle().Inviter().Approve(t.Context(), joiner.ID()); err != nil {
 			t.Fatal(err)
 		}
 		if err := a.WaitForResult(); err != nil {

@@ -25,7 +25,7 @@ func TestPartition_OneOfTwoHousesKeepsServing(t *testing.T) {
 						t.Errorf("%s: kept in %d houses", name, a.DurableCopyCount)
 					}
 				}
-				video := randomBytes(7, 20<<20)
+				video := appliancetest.RandomBytes(7, 20<<20)
 				s := startUpload(survivor, "/film.mp4", video, 1<<20)
 				time.Sleep(10 * time.Second)
 				offlineMachine.SetUnplugged(true)

@@ -43,29 +43,29 @@ func openZoeSpace(t *testing.T, box *appliancetest.Box) *space.FS {
 // TestThumbnails_CreatedOnceAndSurviveBoxLoss checks that the box that receives a photo creates its
 // thumbnail for all houses, and that the thumbnails survive the loss of that box.
 func TestThumbnails_CreatedOnceAndSurviveBoxLoss(t *testing.T) {
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
-		for i, box := range []*appliancetest.Box{c.hill, c.hill, c.hill, c.mill} {
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
+		for i, box := range []*appliancetest.Box{c.Hill, c.Hill, c.Hill, c.Mill} {
 			box.MustWrite("zoe", fmt.Sprintf("/%d.jpg", i), phototest.Photo{ColourSeed: i, Width: 400, Height: 200, TakenAt: time.Now()}.JPEG())
 		}
-		c.hill.MustWrite("zoe", "/film.webm", []byte("no box decodes it"))
+		c.Hill.MustWrite("zoe", "/film.webm", []byte("no box decodes it"))
 		time.Sleep(15 * time.Second)
-		if oak, mill, hill := photoLibraryOf(c.oak).GeneratedThumbnailCount(), photoLibraryOf(c.mill).GeneratedThumbnailCount(), photoLibraryOf(c.hill).GeneratedThumbnailCount(); oak != 0 || mill != 1 || hill != 4 {
+		if oak, mill, hill := photoLibraryOf(c.Oak).GeneratedThumbnailCount(), photoLibraryOf(c.Mill).GeneratedThumbnailCount(), photoLibraryOf(c.Hill).GeneratedThumbnailCount(); oak != 0 || mill != 1 || hill != 4 {
 			t.Errorf("oak tried %d, mill %d, hill %d; want each what it took", oak, mill, hill)
 		}
-		if _, _, err := photoLibraryOf(c.oak).Thumbnail(t.Context(), openZoeSpace(t, c.oak), "/film.webm"); !errors.Is(err, photolib.ErrNoThumbnail) {
+		if _, _, err := photoLibraryOf(c.Oak).Thumbnail(t.Context(), openZoeSpace(t, c.Oak), "/film.webm"); !errors.Is(err, photolib.ErrNoThumbnail) {
 			t.Errorf("the film: %v", err)
 		}
-		must(t, photoLibraryOf(c.hill).UploadThumbnail(t.Context(), openZoeSpace(t, c.hill), "/film.webm", bytes.NewReader(phototest.Photo{}.JPEG())))
+		must(t, photoLibraryOf(c.Hill).UploadThumbnail(t.Context(), openZoeSpace(t, c.Hill), "/film.webm", bytes.NewReader(phototest.Photo{}.JPEG())))
 
-		c.hill.Destroy()
-		c.oak.Stop()
-		c.oak.Start()
-		for _, box := range []*appliancetest.Box{c.oak, c.mill} {
+		c.Hill.Destroy()
+		c.Oak.Stop()
+		c.Oak.Start()
+		for _, box := range []*appliancetest.Box{c.Oak, c.Mill} {
 			if thumbnails, took := loadThumbnails(t, box); thumbnails != 5 || took > time.Second {
 				t.Errorf("after the fire %s has %d prints after %v", box.Name, thumbnails, took)
 			}
 		}
-		if made := photoLibraryOf(c.oak).GeneratedThumbnailCount(); made != 0 {
+		if made := photoLibraryOf(c.Oak).GeneratedThumbnailCount(); made != 0 {
 			t.Errorf("after a start %d are made again", made)
 		}
 	})

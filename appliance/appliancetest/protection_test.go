@@ -71,7 +71,7 @@ func withProtectionEnv(t *testing.T, capacities []int64, fn func(protectionEnv))
 		must(t, err)
 		_, password, err := e.box.Circle().AddAppPassword(t.Context(), "anna", "laptop")
 		must(t, err)
-		e.anna, e.authorization = account.ID, basicAuth("anna", password)
+		e.anna, e.authorization = account.ID, appliancetest.BasicAuth("anna", password)
 		fn(e)
 	})
 }
@@ -288,7 +288,7 @@ func TestStorage_ErasesProtectedContentOnlyWithPassword(t *testing.T) {
 		put("edited", 201)
 		put("edited", 204)
 		put("deleted", 201)
-		e.authorization = basicAuth("anna", password) // the account's password makes no difference
+		e.authorization = appliancetest.BasicAuth("anna", password) // the account's password makes no difference
 		e.send("DELETE", "/dav/anna/deleted", nil).WantStatus(204)
 		e.send("DELETE", annasTrashURL, nil).WantStatus(204)
 		if items := e.trashItemURLs(); len(items) > 0 {

@@ -60,7 +60,7 @@ func storedChunkBytes(b *appliancetest.Box) (sum int64) {
 
 func addPhotos(b *appliancetest.Box, login string, from, to int) {
 	for i := from; i < to; i++ {
-		b.MustWrite(login, fmt.Sprintf("/photo%d", i), randomBytes(byte(i), photoBytes))
+		b.MustWrite(login, fmt.Sprintf("/photo%d", i), appliancetest.RandomBytes(byte(i), photoBytes))
 	}
 	time.Sleep(5 * time.Second)
 }
@@ -119,9 +119,9 @@ func TestQuota_ReservesDiskSpaceForKeeper(t *testing.T) {
 		addPhotos(oak, "zoe", 0, 21)
 		mustStorePhotos(w.T, mill, 20)
 		mill.LoggedInBrowser("zoe").Get("/").WantStatus(http.StatusOK).WantHTML("@calm.no-room.one|houses=Mill Lane")
-		requestAsZoe(mill, "PUT", "/dav/zoe/more", randomBytes(30, photoBytes)).WantStatus(http.StatusInsufficientStorage).WantHTML("@trouble.full-for-others.what")
+		requestAsZoe(mill, "PUT", "/dav/zoe/more", appliancetest.RandomBytes(30, photoBytes)).WantStatus(http.StatusInsufficientStorage).WantHTML("@trouble.full-for-others.what")
 		for i, box := range boxes {
-			if a := box.MustWrite("bert", "/"+box.Name, randomBytes(byte(40+i), photoBytes)); a.DurableCopyCount != 2 {
+			if a := box.MustWrite("bert", "/"+box.Name, appliancetest.RandomBytes(byte(40+i), photoBytes)); a.DurableCopyCount != 2 {
 				w.T.Errorf("the keeper's file at %s is kept in %d houses", box.Name, a.DurableCopyCount)
 			}
 		}
@@ -138,7 +138,7 @@ func TestQuota_RefusalNamesKeeperLimit(t *testing.T) {
 			}
 		}
 		time.Sleep(3 * time.Second)
-		requestAsZoe(boxes[0], "PUT", "/dav/zoe/more", randomBytes(1, 4*photoBytes)).WantStatus(http.StatusInsufficientStorage).WantHTML("@trouble.not-given.what")
+		requestAsZoe(boxes[0], "PUT", "/dav/zoe/more", appliancetest.RandomBytes(1, 4*photoBytes)).WantStatus(http.StatusInsufficientStorage).WantHTML("@trouble.not-given.what")
 	})
 }
 
@@ -156,8 +156,8 @@ func TestQuota_EveryFrontendReportsExceededUserQuota(t *testing.T) {
 		const quota = `<propfind xmlns="DAV:"><prop><quota-available-bytes/></prop></propfind>`
 		requestAsZoe(oak, "PROPFIND", "/dav/zoe/", []byte(quota)).WantStatus(http.StatusMultiStatus).WantHTML(">300000<")
 		for _, response := range []pagetest.Response{
-			requestAsZoe(oak, "PUT", "/dav/zoe/more", randomBytes(9, photoBytes)),
-			requestAsZoe(oak, "PUT", "/remote.php/dav/files/zoe/more", randomBytes(9, photoBytes)),
+			requestAsZoe(oak, "PUT", "/dav/zoe/more", appliancetest.RandomBytes(9, photoBytes)),
+			requestAsZoe(oak, "PUT", "/remote.php/dav/files/zoe/more", appliancetest.RandomBytes(9, photoBytes)),
 			zoe.PostForm("/upload/zoe/more?size=500000"),
 		} {
 			response.WantStatus(http.StatusInsufficientStorage).WantHTML("You’re using 500 kB of 800 kB", "for more storage")
@@ -166,5 +166,49 @@ func TestQuota_EveryFrontendReportsExceededUserQuota(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		addPhotos(oak, "zoe", 1, 2)
 		mustStorePhotos(w.T, mill, 2)
+	})
+}
+
+func TestStorage_NamesTheLimitThatApplies(t *testing.T) {
+	withQuotaEnv(t, 2, func(w *appliancetest.Env, boxes []*appliancetest.Box) {
+		oak, mill := boxes[0], boxes[1] // mill has room for 23 photos
+		check := func(b *appliancetest.Browser, path string, texts ...string) {
+			w.T.Helper()
+			b.Get(path).WantStatus(http.StatusOK).WantHTML(texts...)
+		}
+		addPhotos(oak, "zoe", 0, 1)
+		addPhotos(mill, "bert", 1, 3)
+		bert, zoe := mill.LoggedInBrowser("bert"), mill.LoggedInBrowser("zoe")
+		for _, path := range []string{"/files", "/more", "/storage"} {
+			check(bert, path, "1.0 MB of 11 MB used · 10 MB free")
+		}
+		check(bert, "/storage", "limited by this box’s disk", "You have no personal storage limit.", `href="/circle#houses"`, `href="/box/room"`)
+		check(bert, "/circle", "1.5 MB used · 10 MB free", "Oak Street")
+		if page := bert.Get("/storage").Body; strings.Count(page, "B free") != 1 || pagetest.Contains(page, "@storage.backup") {
+			w.T.Errorf("the storage page does not have exactly one figure for free space:\n%s", page)
+		}
+		check(zoe, "/storage", "Part of it is reserved for The person bert")
+		check(oak.LoggedInBrowser("zoe"), "/storage", "The other houses only have space to back up")
+
+		account, _ := oak.Circle().Account("zoe")
+		field := "room-" + string(account.ID)
+		bert.PostForm("/box/room", field, "0.0008")
+		time.Sleep(3 * time.Second)
+		for _, b := range boxes {
+			check(b.LoggedInBrowser("zoe"), "/storage", "500 kB of 800 kB used · 300 kB free", "Your limit is 800 kB. Ask The person bert")
+		}
+		bert.PostForm("/box/room", field, "1")
+		time.Sleep(3 * time.Second)
+		check(zoe, "/storage", "limited by this box’s disk", "Your personal limit is 1.0 GB, but there isn’t that much space")
+
+		bert.PostForm("/box", strings.Fields("given 0.002 hold ada hold bert hold zoe")...)
+		time.Sleep(3 * time.Second)
+		check(zoe, "/storage", "500 kB of 2.0 MB used · 1.5 MB free", "has limited the storage on this box")
+		check(zoe, "/circle", "2.0 MB limit")
+
+		oak.Stop()
+		time.Sleep(time.Minute)
+		check(bert, "/storage", "10 MB free")
+		check(bert, "/circle", "Offline")
 	})
 }

@@ -22,7 +22,7 @@ type shardLeader struct {
 }
 
 // currentLeaders returns the current leader of each shard.
-func (e threeHouseEnv) currentLeaders() map[ident.ShardID]shardLeader {
+func currentLeaders(e appliancetest.ThreeHouses) map[ident.ShardID]shardLeader {
 	all := map[ident.ShardID]shardLeader{}
 	for _, b := range e.Boxes() {
 		for _, sh := range b.ShardsLedByBox() {
@@ -49,21 +49,21 @@ func checkLeadersUnchanged(t *testing.T, when string, before, after map[ident.Sh
 // must be durable in two houses and readable in all. Leaders may change only around an address
 // change.
 func TestCircle_SurvivesNightlyAddressChanges(t *testing.T) {
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
 		minute := func(n int) time.Duration { return time.Duration(n) * time.Minute }
 		from, to := minute(115), minute(155)
 		if testtier.Night {
 			from, to = 0, 24*time.Hour
 		}
 		addressChanges := map[time.Duration][]*p2ptest.Router{
-			minute(120): {c.millRouter}, minute(130): {c.hillRouter}, minute(140): {c.millRouter, c.hillRouter},
+			minute(120): {c.MillRouter}, minute(130): {c.HillRouter}, minute(140): {c.MillRouter, c.HillRouter},
 		}
 		start, written, slowest := time.Now(), []string{}, time.Duration(0)
 		moved := map[*p2ptest.Router]time.Time{}
 		stableAfter, baseline := start.Add(minute(5)), map[ident.ShardID]shardLeader{}
 		for at := from; at < to; at += time.Minute {
 			time.Sleep(time.Until(start.Add(at - from)))
-			switch now := c.currentLeaders(); {
+			switch now := currentLeaders(c); {
 			case time.Now().Before(stableAfter):
 			case len(baseline) == 0:
 				baseline = now // record the leaders only at this point, because leadership first moves to the box that writes
@@ -77,7 +77,7 @@ func TestCircle_SurvivesNightlyAddressChanges(t *testing.T) {
 			}
 			path := fmt.Sprintf("/at %v.txt", at)
 			writeStart := time.Now()
-			if a := c.mill.MustWrite("zoe", path, []byte(path)); a.DurableCopyCount < 2 {
+			if a := c.Mill.MustWrite("zoe", path, []byte(path)); a.DurableCopyCount < 2 {
 				t.Errorf("%s: kept in %d house", path, a.DurableCopyCount)
 			}
 			written, slowest = append(written, path), max(slowest, time.Since(writeStart))
@@ -87,7 +87,7 @@ func TestCircle_SurvivesNightlyAddressChanges(t *testing.T) {
 				b.WaitForFile("zoe", path, []byte(path), time.Minute)
 			}
 		}
-		for r, b := range map[*p2ptest.Router]*appliancetest.Box{c.millRouter: c.mill, c.hillRouter: c.hill} {
+		for r, b := range map[*p2ptest.Router]*appliancetest.Box{c.MillRouter: c.Mill, c.HillRouter: c.Hill} {
 			for _, l := range b.Host().LinkStatuses() {
 				if l.State != p2p.LinkDirect || l.StateChangedAt.Before(moved[r]) {
 					t.Errorf("%s moved at %v, its link is %+v", b.Name, moved[r], l)

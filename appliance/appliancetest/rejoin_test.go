@@ -13,29 +13,31 @@ import (
 // reconnected, it asks to rejoin and is approved. It must then be a full member again, and the
 // writes of both sides must be on all boxes.
 func TestRejoin_RemovedHouseMergesItsWrites(t *testing.T) {
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
-		hill := c.hill.ID()
-		c.hill.Machine.SetUnplugged(true)
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
+		hill := c.Hill.ID()
+		c.Hill.Machine.SetUnplugged(true)
 		time.Sleep(15 * time.Second) // simulated time
-		if a := c.hill.MustWrite("carl", "/alone.txt", []byte("alone")); a.DurableCopyCount != 1 {
+		if a := c.Hill.MustWrite("carl", "/alone.txt", []byte("alone")); a.DurableCopyCount != 1 {
 			t.Errorf("kept in %d houses", a.DurableCopyCount)
 		}
 		for i, keeper := range []string{"ada", "bert"} {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			signaturesNeeded, err := c.mill.Circle().DeclareLost(ctx, "hill", keeper, appliancetest.PasswordFor(keeper))
+			signaturesNeeded, err := c.Mill.Circle().DeclareLost(ctx, "hill", keeper, appliancetest.PasswordFor(keeper))
 			cancel()
 			if err != nil || signaturesNeeded != 1-i {
 				t.Fatalf("%s says that hill is gone: %d more needed, %v", keeper, signaturesNeeded, err)
 			}
 		}
-		c.WaitUntil("hill is out", time.Minute, func() bool { return !isActiveMember(t, c.oak, hill) && !isActiveMember(t, c.mill, hill) })
+		c.WaitUntil("hill is out", time.Minute, func() bool {
+			return !appliancetest.IsActiveMember(t, c.Oak, hill) && !appliancetest.IsActiveMember(t, c.Mill, hill)
+		})
 		c.WaitUntil("the others decide together", 5*time.Minute, func() bool {
-			return c.oak.MustWrite("zoe", "/meanwhile.txt", []byte("meanwhile")).DurableCopyCount == 2
+			return c.Oak.MustWrite("zoe", "/meanwhile.txt", []byte("meanwhile")).DurableCopyCount == 2
 		})
 
-		c.hill.Machine.SetUnplugged(false)
+		c.Hill.Machine.SetUnplugged(false)
 		c.WaitUntil("somebody lets it in", 5*time.Minute, func() bool {
-			for _, b := range []*appliancetest.Box{c.oak, c.mill} {
+			for _, b := range []*appliancetest.Box{c.Oak, c.Mill} {
 				for _, r := range b.Core().Rejoin.PendingRequests() {
 					ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 					defer cancel()
@@ -45,12 +47,12 @@ func TestRejoin_RemovedHouseMergesItsWrites(t *testing.T) {
 			return false
 		})
 		for _, b := range c.Boxes() {
-			c.WaitUntil("hill is in again at "+b.Name, 5*time.Minute, func() bool { return isActiveMember(t, b, hill) })
+			c.WaitUntil("hill is in again at "+b.Name, 5*time.Minute, func() bool { return appliancetest.IsActiveMember(t, b, hill) })
 			b.WaitForFile("carl", "/alone.txt", []byte("alone"), 5*time.Minute)
 			b.WaitForFile("zoe", "/meanwhile.txt", []byte("meanwhile"), 5*time.Minute)
 		}
 		c.WaitForReplication(3, 5*time.Minute)
-		if a := c.hill.MustWrite("carl", "/together.txt", []byte("together")); a.DurableCopyCount < 2 {
+		if a := c.Hill.MustWrite("carl", "/together.txt", []byte("together")); a.DurableCopyCount < 2 {
 			t.Errorf("at home, kept in %d houses", a.DurableCopyCount)
 		}
 	})

@@ -3,7 +3,6 @@ package appliancetest_test
 import (
 	"archive/zip"
 	"bytes"
-	"encoding/base64"
 	"errors"
 	"io"
 	"net/http"
@@ -22,40 +21,9 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page/pagetest"
-	"redhen/appliance/i18n"
 	"redhen/appliance/media/photometa"
-	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )
-
-// dataUser calls the API over the network with an account password.
-type dataUser struct {
-	*appliancetest.Browser
-	id ident.AccountID
-}
-
-func newDataUser(t *testing.T, b *appliancetest.Box, login string) dataUser {
-	user, err := b.Circle().Account(login)
-	must(t, err)
-	browser := b.NewBrowser()
-	browser.Header.Set("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(login+":"+appliancetest.PasswordFor(login))))
-	return dataUser{browser, user.ID}
-}
-
-// call sends a request such as "GET /v1/spaces".
-func (u dataUser) call(request, body string) pagetest.Response {
-	u.T.Helper()
-	method, target, _ := strings.Cut(request, " ")
-	return u.Do(method, target, strings.NewReader(body))
-}
-
-// atSocket runs an operation as a command at the machine does.
-func atSocket[In, Out any](t *testing.T, b *appliancetest.Box, op api.Op[In, Out], in In) Out {
-	t.Helper()
-	out, err := op.Do(t.Context(), b.Operations(), api.Caller{Credential: api.BySocket, Translator: i18n.English()}, in)
-	must(t, err)
-	return out
-}
 
 func oneFileSite(html string) string {
 	var archive bytes.Buffer
@@ -73,7 +41,7 @@ func TestNetwork_UsersReachOnlyTheirOwnData(t *testing.T) {
 		b.CreateCircle("Henhouse", "ada")
 		b.AddAccount("ben")
 		b.WaitSettled()
-		keeper, member := newDataUser(t, b, "ada"), newDataUser(t, b, "ben")
+		keeper, member := appliancetest.NewAPIUser(t, b, "ada"), appliancetest.NewAPIUser(t, b, "ben")
 		checkOthersDataIsRefused(t, b, keeper, member)
 		checkOthersThingsLookMissing(keeper, member)
 		checkViewerOfAlbum(t, b, keeper, member)
@@ -81,36 +49,36 @@ func TestNetwork_UsersReachOnlyTheirOwnData(t *testing.T) {
 	})
 }
 
-func checkOthersDataIsRefused(t *testing.T, b *appliancetest.Box, keeper, member dataUser) {
+func checkOthersDataIsRefused(t *testing.T, b *appliancetest.Box, keeper, member appliancetest.APIUser) {
 	b.MustWrite("ben", "/diary.txt", []byte("dear diary"))
-	member.call("GET /v1/spaces/ben/file?path=/diary.txt", "").WantHTML("dear diary").WantHeader("Content-Disposition", "attachment")
-	member.call("GET /v1/accounts/ben/file?path=/Files/diary.txt", "").WantHTML("dear diary")
-	member.call("GET /v1/spaces/ben/photos", "").WantStatus(200)
+	member.Call("GET /v1/spaces/ben/file?path=/diary.txt", "").WantHTML("dear diary").WantHeader("Content-Disposition", "attachment")
+	member.Call("GET /v1/accounts/ben/file?path=/Files/diary.txt", "").WantHTML("dear diary")
+	member.Call("GET /v1/spaces/ben/photos", "").WantStatus(200)
 	for _, path := range []string{"file?path=/diary.txt", "tree", "photos", "imports", "quota", "fingerprint?path=/diary.txt", "bursts"} {
-		keeper.call("GET /v1/spaces/ben/"+path, "").WantStatus(404)
+		keeper.Call("GET /v1/spaces/ben/"+path, "").WantStatus(404)
 	}
-	keeper.call("GET /v1/accounts/ben/file?path=/Files/diary.txt", "").WantStatus(403)
-	keeper.call("GET /v1/accounts/ben/tree", "").WantStatus(403)
+	keeper.Call("GET /v1/accounts/ben/file?path=/Files/diary.txt", "").WantStatus(403)
+	keeper.Call("GET /v1/accounts/ben/tree", "").WantStatus(403)
 	for _, request := range []string{"GET /v1/buckets", "POST /v1/buckets", "POST /v1/access-keys", "GET /v1/services", "POST /v1/services/wiki/tokens", "PUT /v1/sites/eggs"} {
-		member.call(request+"?as=ada", "{}").WantStatus(403)
-		keeper.call(request+"?as=ben", "{}").WantStatus(403)
+		member.Call(request+"?as=ada", "{}").WantStatus(403)
+		keeper.Call(request+"?as=ben", "{}").WantStatus(403)
 	}
 }
 
 // checkOthersThingsLookMissing compares the answers about the member's things with those about
 // things that do not exist.
-func checkOthersThingsLookMissing(keeper, member dataUser) {
-	member.call("POST /v1/buckets", `{"name":"bens-bucket"}`).WantStatus(200)
-	member.call("POST /v1/services/bens-wiki", "{}").WantStatus(200)
-	member.call("PUT /v1/sites/bens-site", oneFileSite("<script>crow()</script>")).WantStatus(200)
+func checkOthersThingsLookMissing(keeper, member appliancetest.APIUser) {
+	member.Call("POST /v1/buckets", `{"name":"bens-bucket"}`).WantStatus(200)
+	member.Call("POST /v1/services/bens-wiki", "{}").WantStatus(200)
+	member.Call("PUT /v1/sites/bens-site", oneFileSite("<script>crow()</script>")).WantStatus(200)
 	for list, name := range map[string]string{"buckets": "bens-bucket", "services": "bens-wiki", "sites": "bens-site", "spaces": "bens-site"} {
-		member.call("GET /v1/"+list, "").WantHTML(name)
+		member.Call("GET /v1/"+list, "").WantHTML(name)
 		if list != "services" {
-			keeper.call("GET /v1/"+list, "").WantStatus(200).WantNo(`"ben`)
+			keeper.Call("GET /v1/"+list, "").WantStatus(200).WantNo(`"ben`)
 		}
 	}
-	keeper.call("GET /v1/services", "").WantHTML("bens-wiki", "read_only")
-	member.call("GET /v1/sites/bens-site/pages/", "").WantHTML("crow()").
+	keeper.Call("GET /v1/services", "").WantHTML("bens-wiki", "read_only")
+	member.Call("GET /v1/sites/bens-site/pages/", "").WantHTML("crow()").
 		WantHeader("Content-Security-Policy", "default-src 'none'; sandbox").WantHeader("Content-Disposition", "attachment")
 	for _, c := range [][2]string{
 		{"DELETE /v1/buckets/NAME"}, {"DELETE /v1/buckets/NAME/history"}, {"POST /v1/buckets/NAME/members", `{"login":"ada","role":"read"}`},
@@ -119,7 +87,7 @@ func checkOthersThingsLookMissing(keeper, member dataUser) {
 		{"POST /v1/services/NAME/secret"}, {"POST /v1/services/NAME/tokens", "{}"}, {"PUT /v1/services/NAME", `{"add_manager":"ada"}`},
 	} {
 		ask := func(name string) pagetest.Response {
-			return keeper.call(strings.ReplaceAll(c[0], "NAME", name), strings.ReplaceAll(c[1], "NAME", name))
+			return keeper.Call(strings.ReplaceAll(c[0], "NAME", name), strings.ReplaceAll(c[1], "NAME", name))
 		}
 		missing := ask("nothing")
 		for _, name := range []string{"bens-bucket", "bens-wiki", "bens-site"} {
@@ -128,19 +96,19 @@ func checkOthersThingsLookMissing(keeper, member dataUser) {
 			}
 		}
 	}
-	member.call("POST /v1/buckets/bens-bucket/members", `{"login":"ada","role":"read"}`).WantStatus(200)
-	keeper.call("GET /v1/spaces/bens-bucket/tree", "").WantStatus(200)
-	keeper.call("POST /v1/access-keys", `{"bucket":"bens-bucket"}`).WantStatus(400)
-	keeper.call("DELETE /v1/buckets/bens-bucket", "").WantStatus(400)
-	member.call("DELETE /v1/buckets/bens-bucket", "").WantStatus(200)
-	keeper.call("GET /v1/buckets", "").WantNo("bens-bucket")
+	member.Call("POST /v1/buckets/bens-bucket/members", `{"login":"ada","role":"read"}`).WantStatus(200)
+	keeper.Call("GET /v1/spaces/bens-bucket/tree", "").WantStatus(200)
+	keeper.Call("POST /v1/access-keys", `{"bucket":"bens-bucket"}`).WantStatus(400)
+	keeper.Call("DELETE /v1/buckets/bens-bucket", "").WantStatus(400)
+	member.Call("DELETE /v1/buckets/bens-bucket", "").WantStatus(200)
+	keeper.Call("GET /v1/buckets", "").WantNo("bens-bucket")
 }
 
 // checkImportsReserveMemory calls the operations that hold a whole list or report in memory, while
 // other requests have reserved all of it.
-func checkImportsReserveMemory(t *testing.T, b *appliancetest.Box, user dataUser) {
+func checkImportsReserveMemory(t *testing.T, b *appliancetest.Box, user appliancetest.APIUser) {
 	b.MustWrite("ben", "/hen.jpg", []byte("hen"))
-	user.call("PUT /v1/spaces/ben/imports/1?name=report.txt", "text").WantStatus(200)
+	user.Call("PUT /v1/spaces/ben/imports/1?name=report.txt", "text").WantStatus(200)
 	memory := budget.New()
 	var serve func(others []int64)
 	serve = func(others []int64) {
@@ -151,7 +119,7 @@ func checkImportsReserveMemory(t *testing.T, b *appliancetest.Box, user dataUser
 				return
 			}
 			for credential, want := range map[api.Credential]error{api.ByPassword: budget.ErrExhausted, api.BySocket: nil} {
-				by := api.Caller{Account: user.id, Credential: credential}
+				by := api.Caller{Account: user.ID, Credential: credential}
 				_, listErr := importapi.ListPhotos.Do(r.Context(), b.Operations(), by, fileapi.SpaceRequest{Space: "ben"})
 				_, reportErr := importapi.WriteImportReport.Do(r.Context(), b.Operations(), by, importapi.ImportReportRequest{Space: "ben", ID: "1", Upload: api.Upload{Content: strings.NewReader("text"), Size: 4}})
 				if !errors.Is(listErr, want) || !errors.Is(reportErr, want) {
@@ -163,11 +131,11 @@ func checkImportsReserveMemory(t *testing.T, b *appliancetest.Box, user dataUser
 	serve(slices.Repeat([]int64{1 << 20}, 32)) // fills the pool for small reservations
 }
 
-func checkViewerOfAlbum(t *testing.T, b *appliancetest.Box, owner, viewer dataUser) {
-	shared, err := albumsOf(b).CreateAlbum(t.Context(), owner.id, album.CreateOptions{Title: "Hens"})
+func checkViewerOfAlbum(t *testing.T, b *appliancetest.Box, owner, viewer appliancetest.APIUser) {
+	shared, err := albumsOf(b).CreateAlbum(t.Context(), owner.ID, album.CreateOptions{Title: "Hens"})
 	must(t, err)
-	must(t, albumsOf(b).SetMemberPermission(t.Context(), owner.id, shared.SpaceName, circlestate.SpaceMember{Account: viewer.id, Permission: circlestate.PermissionView}))
-	files, err := b.Space(t.Context(), owner.id, shared.SpaceName)
+	must(t, albumsOf(b).SetMemberPermission(t.Context(), owner.ID, shared.SpaceName, circlestate.SpaceMember{Account: viewer.ID, Permission: circlestate.PermissionView}))
+	files, err := b.Space(t.Context(), owner.ID, shared.SpaceName)
 	must(t, err)
 	for name, props := range map[string]map[string][]byte{"/shown.jpg": nil, "/deleted.jpg": nil, "/hidden.jpg": {photometa.VisibilityProp: photometa.FormatVisibility(photometa.Hidden)}} {
 		_, err := files.Put(t.Context(), name, strings.NewReader(name), space.PutOptions{Props: props})
@@ -176,16 +144,16 @@ func checkViewerOfAlbum(t *testing.T, b *appliancetest.Box, owner, viewer dataUs
 	_, err = files.Remove(t.Context(), "/deleted.jpg", space.WriteOptions{})
 	must(t, err)
 	at := " /v1/spaces/" + shared.SpaceName
-	owner.call("GET"+at+"/file?path=/hidden.jpg", "").WantStatus(200)
-	viewer.call("GET"+at+"/tree", "").WantHTML("shown.jpg").WantNo("hidden.jpg", "deleted.jpg")
+	owner.Call("GET"+at+"/file?path=/hidden.jpg", "").WantStatus(200)
+	viewer.Call("GET"+at+"/tree", "").WantHTML("shown.jpg").WantNo("hidden.jpg", "deleted.jpg")
 	for _, path := range []string{"/hidden.jpg", "/hidden.jpg&sidecar=1", "/deleted.jpg"} {
-		viewer.call("GET"+at+"/file?path="+path, "").WantStatus(404)
+		viewer.Call("GET"+at+"/file?path="+path, "").WantStatus(404)
 	}
 	for _, c := range [][2]string{
 		{"GET" + at + "/photos"}, {"PUT" + at + "/photos?arrival=" + url.QueryEscape(`{"path":"/new.jpg","size":3}`), "new"}, {"PUT" + at + "/notes", "{}"},
 		{"PUT" + at + "/imports/1?name=report", "text"}, {"DELETE" + at + "/imports/1"},
 		{"DELETE" + at + "/bursts"}, {"POST" + at + "/rewind/preview", "{}"}, {"POST" + at + "/rewind", "{}"},
 	} {
-		viewer.call(c[0], c[1]).WantStatus(403)
+		viewer.Call(c[0], c[1]).WantStatus(403)
 	}
 }

@@ -37,7 +37,7 @@ func TestJoin_ThroughRentedRelay(t *testing.T) {
 		mill.Join(oak, "bert")
 		w.WaitUntil("mill uses the relay", 15*time.Second, func() bool { return len(mill.Host().PairingRelays()) == 1 })
 
-		gift := w.StartBoxFromSDCard(prepareGift(t, mill, false).FirstBootSettings, behindNAT())
+		gift := w.StartBoxFromSDCard(appliancetest.PrepareGift(t, mill, false).FirstBootSettings, behindNAT())
 		isWaiting := func() bool { return gift.Appliance.Core().FirstBoot.State().Stage == firstboot.StageAwaitingApproval }
 		w.WaitUntil("the gift waits for approval", time.Minute, isWaiting)
 		for range 60 { // longer than the relay tolerates other unknown peers

@@ -8,11 +8,9 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/circle"
-	"redhen/provision/ident"
 	"redhen/provision/roster"
 	"redhen/provision/testtier"
 	"redhen/raftnode"
-	"redhen/raftnode/fsm/circlestate"
 )
 
 func retireBox(t *testing.T, b *appliancetest.Box) error {
@@ -21,55 +19,44 @@ func retireBox(t *testing.T, b *appliancetest.Box) error {
 	return b.Circle().RetireThisBox(ctx, func(circle.RetireProgress) {})
 }
 
-// isActiveMember reports whether the box with the given ID is an active member of the circle,
-// according to the observer.
-func isActiveMember(t *testing.T, observer *appliancetest.Box, id ident.BoxID) (active bool) {
-	err := observer.RaftNode().ViewCircleState(func(v circlestate.View) error {
-		active = v.Roster().IsActive(id)
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return active
-}
-
 // TestRetire_HandsOverAllData retires one box, whose data must then be on the others, which
 // continue without it. A second box retires as well, and the last box must refuse to. No written
 // data may be lost.
 func TestRetire_HandsOverAllData(t *testing.T) {
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
-		files := map[string][]byte{"/small.txt": []byte("small"), "/large.bin": randomBytes(3, 5<<20)}
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
+		files := map[string][]byte{"/small.txt": []byte("small"), "/large.bin": appliancetest.RandomBytes(3, 5<<20)}
 		for path, body := range files {
-			c.hill.MustWrite("carl", path, body)
-			c.mill.MustWrite("zoe", path, body)
+			c.Hill.MustWrite("carl", path, body)
+			c.Mill.MustWrite("zoe", path, body)
 		}
-		hill, mill := c.hill.ID(), c.mill.ID()
-		if err := retireBox(t, c.hill); err != nil {
+		hill, mill := c.Hill.ID(), c.Mill.ID()
+		if err := retireBox(t, c.Hill); err != nil {
 			t.Fatal(err)
 		}
-		c.hill.Destroy() // a box may be switched off as soon as it reports that it has left
-		c.WaitUntil("hill is out", time.Minute, func() bool { return !isActiveMember(t, c.oak, hill) && !isActiveMember(t, c.mill, hill) })
+		c.Hill.Destroy() // a box may be switched off as soon as it reports that it has left
+		c.WaitUntil("hill is out", time.Minute, func() bool {
+			return !appliancetest.IsActiveMember(t, c.Oak, hill) && !appliancetest.IsActiveMember(t, c.Mill, hill)
+		})
 		for path, body := range files {
-			c.oak.MustHaveFile("carl", path, body)
-			c.mill.MustHaveFile("carl", path, body)
+			c.Oak.MustHaveFile("carl", path, body)
+			c.Mill.MustHaveFile("carl", path, body)
 		}
 		c.WaitUntil("the others decide together", 5*time.Minute, func() bool {
-			return c.mill.MustWrite("zoe", "/with two houses.txt", []byte("two")).DurableCopyCount == 2
+			return c.Mill.MustWrite("zoe", "/with two houses.txt", []byte("two")).DurableCopyCount == 2
 		})
-		if err := retireBox(t, c.mill); err != nil {
+		if err := retireBox(t, c.Mill); err != nil {
 			t.Fatal(err)
 		}
-		c.mill.Destroy()
-		c.WaitUntil("mill is out", time.Minute, func() bool { return !isActiveMember(t, c.oak, mill) })
+		c.Mill.Destroy()
+		c.WaitUntil("mill is out", time.Minute, func() bool { return !appliancetest.IsActiveMember(t, c.Oak, mill) })
 		for path, body := range files {
-			c.oak.MustHaveFile("zoe", path, body)
+			c.Oak.MustHaveFile("zoe", path, body)
 		}
 		c.WaitUntil("oak decides alone", time.Minute, func() bool {
-			a, err := c.oak.TryWrite(t.Context(), "zoe", "/alone.txt", []byte("alone"))
+			a, err := c.Oak.TryWrite(t.Context(), "zoe", "/alone.txt", []byte("alone"))
 			return err == nil && a.DurableCopyCount == 1
 		})
-		if err := retireBox(t, c.oak); !errors.Is(err, roster.ErrLastBox) {
+		if err := retireBox(t, c.Oak); !errors.Is(err, roster.ErrLastBox) {
 			t.Errorf("the last box retires: %v", err)
 		}
 	})
@@ -79,19 +66,19 @@ func TestRetire_HandsOverAllData(t *testing.T) {
 // refuses to retire and stays a member.
 func TestRetire_RefusedWithUnreplicatedWrite(t *testing.T) {
 	testtier.LongOnly(t)
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
-		hill := c.hill.ID()
-		c.hill.Machine.SetUnplugged(true)
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
+		hill := c.Hill.ID()
+		c.Hill.Machine.SetUnplugged(true)
 		time.Sleep(15 * time.Second)
-		if a := c.hill.MustWrite("carl", "/only here.txt", []byte("only here")); a.DurableCopyCount != 1 {
+		if a := c.Hill.MustWrite("carl", "/only here.txt", []byte("only here")); a.DurableCopyCount != 1 {
 			t.Errorf("kept in %d houses", a.DurableCopyCount)
 		}
-		if err := retireBox(t, c.hill); !errors.Is(err, circle.ErrUnreplicatedChanges) {
+		if err := retireBox(t, c.Hill); !errors.Is(err, circle.ErrUnreplicatedChanges) {
 			t.Errorf("it retires: %v", err)
 		}
-		c.hill.Machine.SetUnplugged(false)
-		c.oak.WaitForFile("carl", "/only here.txt", []byte("only here"), 2*time.Minute)
-		if !isActiveMember(t, c.oak, hill) {
+		c.Hill.Machine.SetUnplugged(false)
+		c.Oak.WaitForFile("carl", "/only here.txt", []byte("only here"), 2*time.Minute)
+		if !appliancetest.IsActiveMember(t, c.Oak, hill) {
 			t.Error("it is out all the same")
 		}
 		c.WaitForReplication(3, 5*time.Minute)
@@ -117,7 +104,7 @@ func TestRetire_WaitsWhileBoxIsNeeded(t *testing.T) {
 				disconnected = true
 			}
 		})
-		if !disconnected || !errors.Is(err, context.DeadlineExceeded) || !last.IsStillVoter || !isActiveMember(t, mill, mill.ID()) {
+		if !disconnected || !errors.Is(err, context.DeadlineExceeded) || !last.IsStillVoter || !appliancetest.IsActiveMember(t, mill, mill.ID()) {
 			t.Fatalf("mill leaves while oak is dark: %+v, %v", last, err)
 		}
 		mill.MustHaveFile("zoe", "/before.txt", []byte("before"))
@@ -147,21 +134,21 @@ func TestRetire_WaitsWhileBoxIsNeeded(t *testing.T) {
 // although the space has no other voter that could become its leader.
 func TestRetire_HandsOverOnlyCopy(t *testing.T) {
 	testtier.LongOnly(t)
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
-		c.hill.MustWrite("carl", "/only.txt", []byte("only"))
-		carl, err := c.hill.Circle().Account("carl")
-		if err = errors.Join(err, c.hill.Circle().SetWantedCopies(t.Context(), "carl", 1)); err != nil {
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
+		c.Hill.MustWrite("carl", "/only.txt", []byte("only"))
+		carl, err := c.Hill.Circle().Account("carl")
+		if err = errors.Join(err, c.Hill.Circle().SetWantedCopies(t.Context(), "carl", 1)); err != nil {
 			t.Fatal(err)
 		}
 		hasNoReplica := func(b *appliancetest.Box) bool {
 			_, _, err := b.RaftNode().StateHash(carl.PersonalSpace)
 			return errors.Is(err, raftnode.ErrSpaceNotFound)
 		}
-		c.WaitUntil("hill has the only copy", 5*time.Minute, func() bool { return hasNoReplica(c.oak) && hasNoReplica(c.mill) })
-		if err := retireBox(t, c.hill); err != nil {
+		c.WaitUntil("hill has the only copy", 5*time.Minute, func() bool { return hasNoReplica(c.Oak) && hasNoReplica(c.Mill) })
+		if err := retireBox(t, c.Hill); err != nil {
 			t.Fatal(err)
 		}
-		c.hill.Destroy()
-		c.oak.MustHaveFile("carl", "/only.txt", []byte("only"))
+		c.Hill.Destroy()
+		c.Oak.MustHaveFile("carl", "/only.txt", []byte("only"))
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/buckets/bucket"
 	"redhen/appliance/feature/merges/circlemerge"
+	"redhen/appliance/feature/merges/mergestest"
 	"redhen/appliance/feature/services/lease"
 	"redhen/appliance/files/space"
 	"redhen/appliance/i18n"
@@ -34,14 +35,14 @@ func putObject(w *appliancetest.Env, at *appliancetest.Box, b bucket.Bucket, nam
 // TestMerge_ReunionKeepsChangesOfBothSides splits a circle of two houses. The side that left
 // withdraws access and writes to buckets, and both sides create a bucket with the same name.
 func TestMerge_ReunionKeepsChangesOfBothSides(t *testing.T) {
-	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
+	appliancetest.WithWebEnv(t, testFeatures, func(t *testing.T, w *appliancetest.Env) {
 		ctx := t.Context()
-		oak, mill := startBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine()), w.StartBox("mill", "Mill Lane", w.Net.AddMachine())
+		oak, mill := appliancetest.StartBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine()), w.StartBox("mill", "Mill Lane", w.Net.AddMachine())
 		mill.Join(oak, "bert")
 		oak.AddAccount("zoe")
-		adaID, bertID, zoeID := mustAccountID(t, oak, "ada"), mustAccountID(t, oak, "bert"), mustAccountID(t, oak, "zoe")
+		adaID, bertID, zoeID := appliancetest.MustAccountID(t, oak, "ada"), appliancetest.MustAccountID(t, oak, "bert"), appliancetest.MustAccountID(t, oak, "zoe")
 		create := func(at *appliancetest.Box, name string) bucket.Bucket {
-			b, err := bucket.New(at.RaftNode()).Create(ctx, mustAccountID(t, at, at.KeeperLogin), name, false)
+			b, err := bucket.New(at.RaftNode()).Create(ctx, appliancetest.MustAccountID(t, at, at.KeeperLogin), name, false)
 			testkit.Must(t, err)
 			return b
 		}
@@ -81,8 +82,8 @@ func TestMerge_ReunionKeepsChangesOfBothSides(t *testing.T) {
 
 		invite := oak.CreateTicket()
 		mill.LoggedInBrowser("bert").PostForm("/circle/join", "ticket", invite).WantText("@marry.bucket|was=backup|now=backup2", "@marry.twins.access")
-		requestMerge(w, mill, oak, invite, "yes")
-		restartIntoMergedCircle(w, mill, oak)
+		mergestest.RequestMerge(w, mill, oak, invite, "yes")
+		mergestest.RestartIntoMergedCircle(w, mill, oak)
 		buckets := bucket.New(oak.RaftNode())
 		if _, err := buckets.Lookup(ctx, zoeID, "laptop", circlestate.PermissionView); !errors.Is(err, bucket.ErrAccessDenied) {
 			t.Errorf("zoe's access to the bucket: %v", err)

@@ -24,21 +24,21 @@ import (
 type rewindStory struct {
 	t             *testing.T
 	box           *appliancetest.Box
-	files         rewindFiles // writes without a device, like a circle below format level 5
-	phone, laptop testPhone
+	files         appliancetest.RewindFiles // writes without a device, like a circle below format level 5
+	phone, laptop appliancetest.Phone
 	browser       *appliancetest.Browser
 }
 
 const storyDocCount = 24
 
 func withRewindStory(t *testing.T, fn func(rewindStory)) {
-	withWebCircle(t, []string{"ada"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, box := v.t, boxes[0]
+	appliancetest.WithWebCircle(t, testFeatures, []string{"ada"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, box := v.T, boxes[0]
 		fs, err := box.OpenUserSpace(t.Context(), "robin")
 		must(t, err)
-		s := rewindStory{t, box, rewindFiles{t, fs}, connectPhone(t, box, "Pixel"), connectPhone(t, box, "Laptop"), box.LoggedInBrowser("robin")}
+		s := rewindStory{t, box, appliancetest.RewindFiles{t, fs}, appliancetest.ConnectPhone(t, box, "Pixel"), appliancetest.ConnectPhone(t, box, "Laptop"), box.LoggedInBrowser("robin")}
 		for i := range storyDocCount {
-			s.files.mustPut(fmt.Sprintf("/Documents/%d.txt", i), "original")
+			s.files.MustPut(fmt.Sprintf("/Documents/%d.txt", i), "original")
 		}
 		time.Sleep(time.Hour)
 		fn(s)
@@ -49,8 +49,8 @@ func withRewindStory(t *testing.T, fn func(rewindStory)) {
 func (s rewindStory) scramble() {
 	for i := range storyDocCount {
 		name := fmt.Sprintf("Documents/%d.txt", i)
-		s.laptop.send(http.MethodDelete, name, nil).WantStatus(http.StatusNoContent)
-		s.laptop.send(http.MethodPut, name+".locked", []byte("scrambled")).WantStatus(http.StatusCreated)
+		s.laptop.Send(http.MethodDelete, name, nil).WantStatus(http.StatusNoContent)
+		s.laptop.Send(http.MethodPut, name+".locked", []byte("scrambled")).WantStatus(http.StatusCreated)
 	}
 	time.Sleep(5 * time.Second)
 }
@@ -68,7 +68,7 @@ func (s rewindStory) mark() string {
 
 func (s rewindStory) wantFiles(paths map[string]bool) {
 	s.t.Helper()
-	sizes := s.files.sizes()
+	sizes := s.files.Sizes()
 	for path, want := range paths {
 		if _, got := sizes[path]; got != want {
 			s.t.Errorf("%s exists: %v, want %v", path, got, want)
@@ -79,10 +79,10 @@ func (s rewindStory) wantFiles(paths map[string]bool) {
 func TestRewind_NoticeUndoesOnlyTheDeviceThatDidTheDamage(t *testing.T) {
 	withRewindStory(t, func(s rewindStory) {
 		s.scramble()
-		s.laptop.send(http.MethodPut, "ransom.txt", []byte("pay"))
-		s.phone.upload("Camera/birth.jpg", 1, 0)
+		s.laptop.Send(http.MethodPut, "ransom.txt", []byte("pay"))
+		s.phone.Upload("Camera/birth.jpg", 1, 0)
 		preview := s.followNotice().WantText("@rewind.only|device=“Laptop”").WantNo("birth.jpg", "@rewind.loss.photos")
-		if first := preview.WantText("@rewind.devices.chosen").Matches(`name="disconnect" value="(\w+)">`)[0]; first != s.laptop.id {
+		if first := preview.WantText("@rewind.devices.chosen").Matches(`name="disconnect" value="(\w+)">`)[0]; first != s.laptop.ID {
 			s.t.Errorf("the first device to disconnect is %s", first)
 		}
 		all := preview.Click("@rewind.only.all").WantText("@rewind.loss.device.one|device=“Pixel”", "/Camera/birth.jpg")
@@ -92,13 +92,13 @@ func TestRewind_NoticeUndoesOnlyTheDeviceThatDidTheDamage(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		s.browser.Get("/").WantNo("@rewind.notice")
 
-		s.phone.upload("Camera/later.jpg", 2, 0)
+		s.phone.Upload("Camera/later.jpg", 2, 0)
 		done.Submit("@undo").WantText("@rewind.undone")
 		s.wantFiles(map[string]bool{"/Camera/later.jpg": true, "/Documents/0.txt": false, "/ransom.txt": true})
 
 		all.Click("@rewind.only.choose|device=“Pixel”").Submit("@rewind.title").WantText("@rewind.done")
 		s.wantFiles(map[string]bool{"/Camera/birth.jpg": false, "/ransom.txt": true})
-		s.phone.upload("Camera/birth.jpg", 1, 0)
+		s.phone.Upload("Camera/birth.jpg", 1, 0)
 		time.Sleep(3 * time.Second)
 		s.browser.Get("/photos").WantHTML("birth.jpg")
 	})
@@ -111,18 +111,18 @@ func TestRewind_LeadsToRestoringPhotosFromAPhone(t *testing.T) {
 			return s.browser.Get("/")
 		}
 		url := "/rewind/robin" + s.mark()
-		s.phone.upload("birth.jpg", 1, 0)
+		s.phone.Upload("birth.jpg", 1, 0)
 		time.Sleep(time.Second)
 		s.browser.Get(url).WantText("@rewind.loss.photos").Submit("@rewind.title").WantText("@rewind.done")
 		home().WantText("@devices.rewound|name=Pixel")
-		review := s.browser.Get("/devices/"+s.phone.id).WantText("birth.jpg", "@devices.rewound.text").WantNo("@devices.review.files")
+		review := s.browser.Get("/devices/"+s.phone.ID).WantText("birth.jpg", "@devices.rewound.text").WantNo("@devices.review.files")
 		review.Click("@devices.rewound.open").Submit("@removed.undo")
 		s.wantFiles(map[string]bool{"/birth.jpg": true})
 		home().WantNo("@devices.rewound.text")
 
 		// The notice does not depend on the phone staying connected.
 		s.browser.Get(url).Submit("@rewind.title").WantText("@rewind.done")
-		s.browser.PostForm("/me/devices/remove", "which", s.phone.id)
+		s.browser.PostForm("/me/devices/remove", "which", s.phone.ID)
 		dismissURL := home().WantText("@devices.rewound.former").Matches(`"(/devices/disconnected/checked[^"]+)"`)[0]
 		s.browser.PostForm(dismissURL)
 		home().WantNo("@devices.rewound.text")
@@ -133,7 +133,7 @@ func TestRewind_NoticeUndoesOnlyTheFolderIfTheDeviceIsUnknown(t *testing.T) {
 	withRewindStory(t, func(s rewindStory) {
 		_, err := s.files.Remove(s.t.Context(), "/Documents", space.WriteOptions{})
 		must(s.t, err)
-		s.files.mustPut("/Camera/birth.jpg", "photo")
+		s.files.MustPut("/Camera/birth.jpg", "photo")
 		s.followNotice().WantNo("birth.jpg").Submit("@rewind.title").WantText("@rewind.done")
 		s.wantFiles(map[string]bool{"/Camera/birth.jpg": true, "/Documents/0.txt": true})
 		time.Sleep(5 * time.Second)
@@ -144,17 +144,17 @@ func TestRewind_NoticeUndoesOnlyTheFolderIfTheDeviceIsUnknown(t *testing.T) {
 func TestRewind_TellsDevicesApartAtEveryEntrance(t *testing.T) {
 	withRewindStory(t, func(s rewindStory) {
 		asApp := func(password, method, path, body string, header ...string) {
-			header = append(header, "Authorization", basicAuth("robin", password))
+			header = append(header, "Authorization", appliancetest.BasicAuth("robin", password))
 			if r := s.box.NewBrowser().Do(method, path, strings.NewReader(body), header...); r.StatusCode/100 != 2 {
 				s.t.Fatalf("%s %s: %v", method, path, r)
 			}
 		}
 		destination := []string{"Destination", "/remote.php/dav/files/robin/Documents/2.txt"}
-		asApp(s.laptop.password, http.MethodPut, "/dav/robin/Documents/0.txt", "new")
+		asApp(s.laptop.Password, http.MethodPut, "/dav/robin/Documents/0.txt", "new")
 		asApp(appliancetest.PasswordFor("robin"), http.MethodPut, "/dav/robin/Documents/1.txt", "new")
-		asApp(s.phone.password, "MKCOL", "/remote.php/dav/uploads/robin/upload", "", destination...)
-		asApp(s.phone.password, http.MethodPut, "/remote.php/dav/uploads/robin/upload/00001", "new", destination...)
-		asApp(s.phone.password, "MOVE", "/remote.php/dav/uploads/robin/upload/.file", "", destination...)
+		asApp(s.phone.Password, "MKCOL", "/remote.php/dav/uploads/robin/upload", "", destination...)
+		asApp(s.phone.Password, http.MethodPut, "/remote.php/dav/uploads/robin/upload/00001", "new", destination...)
+		asApp(s.phone.Password, "MOVE", "/remote.php/dav/uploads/robin/upload/.file", "", destination...)
 		s.browser.PostForm("/files/robin/Documents/3.txt?do=remove")
 		s.box.LoggedInBrowser("robin").PostForm("/files/robin/Documents/4.txt?do=remove")
 		list := s.browser.Get("/rewind/robin").WantText("@rewind.burst.device|device=“Laptop”", "@rewind.burst.device|device=“Pixel”", "@rewind.device.app")
@@ -169,9 +169,9 @@ func TestRewind_TellsDevicesApartAtEveryEntrance(t *testing.T) {
 func TestRewind_KeepsAccessWithdrawnUnlessTicked(t *testing.T) {
 	withRewindStory(t, func(s rewindStory) {
 		t, ctx := s.t, s.t.Context()
-		robin, ada := mustAccountID(t, s.box, "robin"), mustAccountID(t, s.box, "ada")
+		robin, ada := appliancetest.MustAccountID(t, s.box, "robin"), appliancetest.MustAccountID(t, s.box, "ada")
 		for _, path := range []string{"/Documents/regret.jpg", "/Documents/letter.txt", "/Documents/secret.txt", "/Private/notes.txt", "/in album.jpg"} {
-			s.files.mustPut(path, path)
+			s.files.MustPut(path, path)
 		}
 		link := sharelink.Settings{AllowView: true, Lifetime: sharelink.NoExpiry}
 		_, err := shareLinksOf(s.box).Create(ctx, robin, sharelink.CreateOptions{Settings: link, Space: "robin", Path: "/Documents"})
@@ -207,9 +207,9 @@ func TestRewind_KeepsAccessWithdrawnUnlessTicked(t *testing.T) {
 
 		url := "/rewind/robin" + s.mark() + "&calendars=yes"
 		must(t, photoLibraryOf(s.box).SetVisibility(ctx, s.files.FS, []string{"/Documents/regret.jpg"}, photometa.Hidden))
-		s.phone.send("MOVE", "Documents/letter.txt", nil, "Destination", "/remote.php/dav/files/robin/Private/letter.txt").WantStatus(http.StatusCreated)
-		s.phone.send(http.MethodDelete, "Documents/secret.txt", nil)
-		s.phone.send(http.MethodDelete, "in%20album.jpg", nil)
+		s.phone.Send("MOVE", "Documents/letter.txt", nil, "Destination", "/remote.php/dav/files/robin/Private/letter.txt").WantStatus(http.StatusCreated)
+		s.phone.Send(http.MethodDelete, "Documents/secret.txt", nil)
+		s.phone.Send(http.MethodDelete, "in%20album.jpg", nil)
 		grant(organizer.AccessView)
 		s.scramble()
 		time.Sleep(10 * time.Minute)
@@ -228,9 +228,9 @@ func TestRewind_KeepsAccessWithdrawnUnlessTicked(t *testing.T) {
 func TestRewind_TellsMembersWhoCanThenRestoreTheirFiles(t *testing.T) {
 	withRewindStory(t, func(s rewindStory) {
 		t, ctx := s.t, s.t.Context()
-		robin, ada := mustAccountID(t, s.box, "robin"), mustAccountID(t, s.box, "ada")
+		robin, ada := appliancetest.MustAccountID(t, s.box, "robin"), appliancetest.MustAccountID(t, s.box, "ada")
 		members := []circlestate.SpaceMember{{Account: ada, Permission: circlestate.PermissionAdd}}
-		s.files.mustPut("/Private/Recipes/soup.txt", "soup")
+		s.files.MustPut("/Private/Recipes/soup.txt", "soup")
 		folder, errFolder := albumsOf(s.box).ShareFolder(ctx, robin, "/Private/Recipes", members)
 		trip, err := albumsOf(s.box).CreateAlbum(ctx, robin, album.CreateOptions{Title: "Trip", IsSharedFolder: true, Members: members})
 		must(t, errors.Join(errFolder, err))
@@ -241,9 +241,9 @@ func TestRewind_TellsMembersWhoCanThenRestoreTheirFiles(t *testing.T) {
 			ownersView, errOwner := albumsOf(s.box).UserFS(robin, shared.SpaceName)
 			membersView, err := albumsOf(s.box).UserFS(ada, shared.SpaceName)
 			must(t, errors.Join(errOwner, err))
-			rewindFiles{t, ownersView}.mustPut("/New/mine.txt", "robin's")
-			files := rewindFiles{t, membersView}
-			files.mustPut("/New/cake.txt", "ada's")
+			appliancetest.RewindFiles{t, ownersView}.MustPut("/New/mine.txt", "robin's")
+			files := appliancetest.RewindFiles{t, membersView}
+			files.MustPut("/New/cake.txt", "ada's")
 			time.Sleep(time.Second)
 
 			preview := s.browser.Get(url).WantText("@rewind.loss.people", "@rewind.loss.person.one", "@rewind.loss.told")
@@ -252,7 +252,7 @@ func TestRewind_TellsMembersWhoCanThenRestoreTheirFiles(t *testing.T) {
 			s.browser.Get("/circle/log").WantNo("cake.txt")
 			notice.Click("@rewind.foreign.trash").WantNo("mine.txt").Submit("@removed.undo")
 			member.PostForm(notice.Matches(`"(/me/rewinds-seen[^"]+)"`)[0]).WantNo("@rewind.foreign")
-			if sizes := files.sizes(); sizes["/New/cake.txt"] == 0 || sizes["/New/mine.txt"] != 0 {
+			if sizes := files.Sizes(); sizes["/New/cake.txt"] == 0 || sizes["/New/mine.txt"] != 0 {
 				t.Errorf("%s has %v", shared.Title, sizes)
 			}
 		}
@@ -262,22 +262,22 @@ func TestRewind_TellsMembersWhoCanThenRestoreTheirFiles(t *testing.T) {
 func TestRewind_NoticeNamesOnlyWhatTheMemberCanOpen(t *testing.T) {
 	withRewindStory(t, func(s rewindStory) {
 		t, ctx := s.t, s.t.Context()
-		robin, ada := mustAccountID(t, s.box, "robin"), mustAccountID(t, s.box, "ada")
+		robin, ada := appliancetest.MustAccountID(t, s.box, "robin"), appliancetest.MustAccountID(t, s.box, "ada")
 		members := []circlestate.SpaceMember{{Account: ada, Permission: circlestate.PermissionAdd}}
-		s.files.mustPut("/Private/Recipes/soup.txt", "soup")
+		s.files.MustPut("/Private/Recipes/soup.txt", "soup")
 		folder, errFolder := albumsOf(s.box).ShareFolder(ctx, robin, "/Private/Recipes", members)
 		trip, err := albumsOf(s.box).CreateAlbum(ctx, robin, album.CreateOptions{Title: "Trip", IsSharedFolder: true, Members: members})
 		must(t, errors.Join(errFolder, err))
 		time.Sleep(time.Minute)
 		mark := s.mark()
-		inFolder := rewindFiles{t, albumsOf(s.box).FS(folder, ada)}
-		inFolder.mustPut("/cake.txt", "stays")
-		inFolder.mustPut("/moved.txt", "is moved out")
-		inFolder.mustPut("/hidden.jpg", "is hidden")
-		rewindFiles{t, albumsOf(s.box).FS(trip, ada)}.mustPut("/plan.txt", "is left behind")
+		inFolder := appliancetest.RewindFiles{t, albumsOf(s.box).FS(folder, ada)}
+		inFolder.MustPut("/cake.txt", "stays")
+		inFolder.MustPut("/moved.txt", "is moved out")
+		inFolder.MustPut("/hidden.jpg", "is hidden")
+		appliancetest.RewindFiles{t, albumsOf(s.box).FS(trip, ada)}.MustPut("/plan.txt", "is left behind")
 
 		rename := func(from, to string) {
-			s.phone.send("MOVE", from, nil, "Destination", "/remote.php/dav/files/robin/"+to).WantStatus(http.StatusCreated)
+			s.phone.Send("MOVE", from, nil, "Destination", "/remote.php/dav/files/robin/"+to).WantStatus(http.StatusCreated)
 		}
 		rename("Private/Recipes/moved.txt", "Private/evidence.txt")
 		rename("Private/Recipes/hidden.jpg", "Private/Recipes/evidence.jpg")

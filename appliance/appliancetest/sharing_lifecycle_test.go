@@ -14,8 +14,11 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/backups/backupstest"
+	"redhen/appliance/feature/merges/mergestest"
 	"redhen/appliance/feature/sharing/sharelink"
 	"redhen/appliance/files/space"
+	"redhen/appliance/media/phototest"
 	"redhen/provision/ident"
 	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/circlestate"
@@ -34,10 +37,11 @@ type sharingStory struct {
 }
 
 func newSharingStory(t *testing.T, b *appliancetest.Box) *sharingStory {
-	s := &sharingStory{t: t, dora: mustAccountID(t, b, "dora"), bert: mustAccountID(t, b, "bert")}
+	s := &sharingStory{t: t, dora: appliancetest.MustAccountID(t, b, "dora"), bert: appliancetest.MustAccountID(t, b, "bert")}
 	ctx, albums, own := t.Context(), albumsOf(b), s.dorasFiles(b)
 	for i, file := range []string{"Photos/beach", "Photos/lake", "Photos/Maps/map", "Photos/Scans/letter", "Documents/payslip"} {
-		s.put(b, "/"+file+".jpg", libraryPhoto(i))
+		photo := phototest.Photo{ColourSeed: i, TakenAt: time.Date(1999, 5, 1, 12, i, 0, 0, time.UTC)}
+		s.put(b, "/"+file+".jpg", photo.JPEG())
 	}
 	must(t, photoLibraryOf(b).SetLeftOut(ctx, own, "/Photos/Scans", true))
 	folders := &circlestate.LibraryFolders{IDs: [][16]byte{testkit.Value(own.Stat(ctx, "/Photos")).NodeID}}
@@ -60,7 +64,7 @@ func newSharingStory(t *testing.T, b *appliancetest.Box) *sharingStory {
 
 // dorasFiles opens Dora's own space, whatever her user name is.
 func (s *sharingStory) dorasFiles(b *appliancetest.Box) *space.FS {
-	name := readCircleState(s.t, b, func(v circlestate.View) string {
+	name := appliancetest.ReadCircleState(s.t, b, func(v circlestate.View) string {
 		acc, _ := v.Account(s.dora)
 		return acc.LoginName
 	})
@@ -92,7 +96,7 @@ func (s *sharingStory) want(b *appliancetest.Box, when string, hasLink bool) {
 	s.t.Helper()
 	s.t.Log(when)
 	bert := b.LoggedInBrowser("bert")
-	libraryEnv{albumEnv: albumEnv{t: s.t}}.wantGrid(bert, "/photos?with="+string(s.dora), s.partnerSees)
+	bert.WantPhotoGrid("/photos?with="+string(s.dora), s.partnerSees)
 	if got := s.bertsListing(b, s.album); got != s.albumPhotos {
 		s.t.Errorf("the album has %q, want %q", got, s.albumPhotos)
 	}
@@ -122,9 +126,9 @@ func (s *sharingStory) wantExport(b *appliancetest.Box) {
 }
 
 func TestSharing_OutlastsMergeSplitReunionAndRestore(t *testing.T) {
-	withDatedCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, ctx := v.t, v.t.Context()
-		mill, oak := boxes[0], startBoxWithCircle(v.Env, "oak", "Oak Street", "Ducks", "bert", v.Net.AddMachine())
+	appliancetest.WithDatedCircle(t, testFeatures, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, ctx := v.T, v.T.Context()
+		mill, oak := boxes[0], appliancetest.StartBoxWithCircle(v.Env, "oak", "Oak Street", "Ducks", "bert", v.Net.AddMachine())
 		mill.AddAccount("dora") // the merge gives the other Dora a new user name
 		oak.AddAccount("dora")
 		oak.WaitSettled()
@@ -132,9 +136,9 @@ func TestSharing_OutlastsMergeSplitReunionAndRestore(t *testing.T) {
 		merge := func() {
 			countMerges := func() int { return len(oak.Log.LinesContaining("box follows its circle")) }
 			before := countMerges()
-			requestMerge(v.Env, oak, mill, mill.CreateTicket(), "yes")
+			mergestest.RequestMerge(v.Env, oak, mill, mill.CreateTicket(), "yes")
 			v.WaitUntil("oak follows", 2*time.Minute, func() bool { return countMerges() > before })
-			restartIntoMergedCircle(v.Env, oak, mill)
+			mergestest.RestartIntoMergedCircle(v.Env, oak, mill)
 			v.WaitForReplication(2, 3*time.Minute)
 		}
 		merge()
@@ -159,10 +163,10 @@ func TestSharing_OutlastsMergeSplitReunionAndRestore(t *testing.T) {
 		s.want(mill, "after the reunion", true)
 		s.wantExport(mill)
 
-		dir := addBackupDirectory(t, mill)
-		must(t, backupsOf(mill).Run(ctx, dir.path))
-		destroyAll(v.Env)
-		restored := restoreOntoNewBox(t, v.Env, "new", dir, asKeeper("anna"))
+		dir := backupstest.AddDirectory(t, mill)
+		must(t, backupsOf(mill).Run(ctx, dir.Path))
+		appliancetest.DestroyAll(v.Env)
+		restored := backupstest.RestoreOntoNewBox(t, v.Env, "new", dir, backupstest.AsKeeper("anna"))
 		s.want(restored, "after the restore", true)
 		s.saveDocument(restored, "the plan after the restore")
 		testkit.Value(s.dorasFiles(restored).Remove(ctx, "/Photos/beach.jpg", space.WriteOptions{}))

@@ -34,7 +34,7 @@ type singleBoxEnv struct {
 func withSingleBox(t *testing.T, fn func(t *testing.T, b singleBoxEnv)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newSimulation(t, appliancetest.Config{})
-		b := singleBoxEnv{w.StartBox("oak", "Oak Street", w.Net.AddMachine()), w, randomBytes(1, 50_000)}
+		b := singleBoxEnv{w.StartBox("oak", "Oak Street", w.Net.AddMachine()), w, appliancetest.RandomBytes(1, 50_000)}
 		b.CreateCircle("Henhouse", "ada")
 		b.MustWrite("ada", "/photo.jpg", b.photo)
 		b.MustWrite("ada", "/note.txt", []byte("eggs"))
@@ -79,7 +79,7 @@ func TestSingleBox_ReportsCorruptFileToOwner(t *testing.T) {
 	withSingleBox(t, func(t *testing.T, b singleBoxEnv) {
 		chunk := b.lastMatchingFile(statedir.ChunksDir + "/??/*")
 		for i, damage := range []func(){
-			func() { b.must(os.WriteFile(chunk, randomBytes(2, 50_000), 0o600)); b.readPhoto() },
+			func() { b.must(os.WriteFile(chunk, appliancetest.RandomBytes(2, 50_000), 0o600)); b.readPhoto() },
 			func() { b.must(os.Remove(chunk)); b.readPhoto() },
 			func() { b.Stop(); b.must(os.Remove(chunk)); b.Start() },
 		} {
@@ -102,7 +102,7 @@ func TestSingleBox_ReportsCorruptFileToOwner(t *testing.T) {
 		}
 		b.must(os.Remove(chunk))
 		b.readPhoto()
-		b.MustWrite("ada", "/photo.jpg", randomBytes(3, 50_000))
+		b.MustWrite("ada", "/photo.jpg", appliancetest.RandomBytes(3, 50_000))
 		b.reportAfterDelay()
 		time.Sleep(11 * time.Minute)
 		if r := b.reportAfterDelay(); r.SafetyVerdict == status.VerdictUnsafe {

@@ -14,8 +14,8 @@ import (
 
 // restartAfterCircleMove waits until a box has stopped in order to move to another circle, and then
 // restarts it, as the redhen program does.
-func (e webCircleEnv) restartAfterCircleMove(b *appliancetest.Box) {
-	e.t.Helper()
+func restartAfterCircleMove(e appliancetest.WebCircle, b *appliancetest.Box) {
+	e.T.Helper()
 	e.WaitUntil(b.Name+" moves", time.Minute, func() bool { return len(b.Log.LinesContaining("moving to another circle")) > 0 })
 	time.Sleep(time.Second)
 	b.Stop()
@@ -27,8 +27,8 @@ func (e webCircleEnv) restartAfterCircleMove(b *appliancetest.Box) {
 // Although their boxes can reach each other, the only data that may pass between the circles is a
 // user's choice of the circle in which to stay.
 func TestSplit_FourHousesBecomeTwoCircles(t *testing.T) {
-	withWebCircle(t, []string{"anna", "bela", "cleo", "dora"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, mill, oak, elm, ash := v.t, boxes[0], boxes[1], boxes[2], boxes[3]
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna", "bela", "cleo", "dora"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, mill, oak, elm, ash := v.T, boxes[0], boxes[1], boxes[2], boxes[3]
 		if err := openVault(t, elm).Put(t.Context(), "domain/test", []byte("the token")); err != nil {
 			t.Fatal(err)
 		}
@@ -47,9 +47,9 @@ func TestSplit_FourHousesBecomeTwoCircles(t *testing.T) {
 		mill.MustWrite("robin", "/between.txt", []byte("while it is out"))
 		anna.Get("/files/anna").WantText("This box has left the circle. Anything you add is only stored in this house.")
 		anna.PostWithPassword("/box/out/own", "anna", "circle", "Bantams", "with", string(oak.ID())).WantText("Bantams was created with all your existing data")
-		v.restartAfterCircleMove(oak)
-		v.checkDurableWrite(oak, "/went.txt", 2)
-		v.checkDurableWrite(ash, "/stayed.txt", 2)
+		restartAfterCircleMove(v, oak)
+		checkDurableWrite(v, oak, "/went.txt", 2)
+		checkDurableWrite(v, ash, "/stayed.txt", 2)
 		oak.WaitForFile("robin", "/between.txt", []byte("while it is out"), time.Minute)
 		for _, b := range boxes {
 			b.WaitForFile("robin", "/before.txt", []byte("from before"), time.Minute)
@@ -83,11 +83,11 @@ func TestSplit_FourHousesBecomeTwoCircles(t *testing.T) {
 func shareFolderWithRobin(t *testing.T, b *appliancetest.Box, anna *appliancetest.Browser) {
 	robin := b.LoggedInBrowser("robin")
 	anna.PostForm("/files/anna?do=mkdir", "folder", "Recipes")
-	anna.Get("/share?pick=/Recipes").Submit("@share.send", "who", string(mustAccountID(t, b, "robin")))
-	share := testkit.Value(albumsOf(b).ListForUser(mustAccountID(t, b, "robin")))[0]
+	anna.Get("/share?pick=/Recipes").Submit("@share.send", "who", string(appliancetest.MustAccountID(t, b, "robin")))
+	share := testkit.Value(albumsOf(b).ListForUser(appliancetest.MustAccountID(t, b, "robin")))[0]
 	robin.Upload("/files/"+share.SpaceName+"?do=upload", "files", "soup.txt", "soup")
 	robin.PostForm("/files/robin?do=mkdir", "folder", "Songs")
-	robin.Get("/share?pick=/Songs").Submit("@share.send", "who", string(mustAccountID(t, b, "anna")))
+	robin.Get("/share?pick=/Songs").Submit("@share.send", "who", string(appliancetest.MustAccountID(t, b, "anna")))
 }
 
 // chosenSide returns the record of the side on which a user has chosen to stay after a circle

@@ -14,27 +14,27 @@ import (
 // TestSplit_RemovesOneOfTwoHouses lets one of two houses split the other off. Files that exist in
 // only one house must be copied first. The removed box is then reset and joins again.
 func TestSplit_RemovesOneOfTwoHouses(t *testing.T) {
-	withWebCircle(t, []string{"anna", "bela"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna", "bela"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
 		mill, oak := boxes[0], boxes[1]
 		anna, bela := mill.LoggedInBrowser("anna"), oak.LoggedInBrowser("bela")
 		oak.MustWrite("bela", "/only.txt", []byte("at oak"))
-		if err := oak.Circle().SetWantedCopies(v.t.Context(), "bela", 1); err != nil {
-			v.t.Fatal(err)
+		if err := oak.Circle().SetWantedCopies(v.T.Context(), "bela", 1); err != nil {
+			v.T.Fatal(err)
 		}
 		anna.WaitForText("/circle/part?box=oak", "Only at Oak Lane: The person bela’s files.")
 		anna.PostWithPassword("/circle/part", "anna", "box", "oak").WantText("Some files are only on one side of the split.", "Nothing was changed.")
 		account, err := mill.Circle().Account("bela")
 		if err != nil {
-			v.t.Fatal(err)
+			v.T.Fatal(err)
 		}
 		anna.PostForm("/circle/part/copy", "box", "oak", "person", string(account.ID))
 		anna.WaitForText("/circle/part?box=oak", "Both sides have everyone’s files.")
 		anna.PostWithPassword("/circle/part", "anna", "box", "oak").WantText("This circle has split from Oak Lane.")
-		v.checkDurableWrite(mill, "/alone.txt", 1)
+		checkDurableWrite(v, mill, "/alone.txt", 1)
 		mill.WaitForFile("bela", "/only.txt", []byte("at oak"), time.Minute)
 
 		bela.WaitForText("/box/out", "Confirmed by The person anna")
-		pagetest.WantNo(v.t, bela.PostWithPassword("/box/out/anew", "bela", "box-name", "mill").WantText("Nothing was changed", "@out.anew.name|box=oak").Text(), "@brief.only", "@out.anew.alone")
+		pagetest.WantNo(v.T, bela.PostWithPassword("/box/out/anew", "bela", "box-name", "mill").WantText("Nothing was changed", "@out.anew.name|box=oak").Text(), "@brief.only", "@out.anew.alone")
 		bela.PostWithPassword("/box/out/anew", "bela", "box-name", "oak").WantText("The box is being reset.")
 		oak.Stop()
 		oak.Start()
@@ -45,9 +45,9 @@ func TestSplit_RemovesOneOfTwoHouses(t *testing.T) {
 // TestStolen_OneOfTwoHousesContinuesAlone checks that one of two houses can report the other as
 // stolen while that box is running, and can then commit changes alone.
 func TestStolen_OneOfTwoHousesContinuesAlone(t *testing.T) {
-	withWebCircle(t, []string{"anna", "bela"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna", "bela"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
 		boxes[0].LoggedInBrowser("anna").PostWithPassword("/circle/gone", "anna", "box", "oak", "fate", "stolen", "confirm", "Oak Lane").WantText("is permanently blocked from the circle")
-		v.checkDurableWrite(boxes[0], "/alone.txt", 1)
+		checkDurableWrite(v, boxes[0], "/alone.txt", 1)
 		boxes[1].LoggedInBrowser("bela").Get("/").WantText("This box was reported as stolen.")
 	})
 }
@@ -56,10 +56,10 @@ func TestStolen_OneOfTwoHousesContinuesAlone(t *testing.T) {
 // house learns of the split later, and joins the other once its keeper signs. A user whose files
 // stayed in the old circle must be told where they are.
 func TestSplit_RemovedHousesFormNewCircle(t *testing.T) {
-	withWebCircle(t, []string{"anna", "bela", "cleo", "dora"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna", "bela", "cleo", "dora"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
 		mill, oak, elm, ash := boxes[0], boxes[1], boxes[2], boxes[3]
-		if err := mill.Circle().SetWantedCopies(v.t.Context(), "anna", 1); err != nil {
-			v.t.Fatal(err)
+		if err := mill.Circle().SetWantedCopies(v.T.Context(), "anna", 1); err != nil {
+			v.T.Fatal(err)
 		}
 		anna := mill.LoggedInBrowser("anna")
 		anna.WaitForText("/circle/part?box=elm&box=ash", "Only at Mill Lane and Oak Lane: The person anna’s files.")
@@ -82,18 +82,18 @@ func TestSplit_RemovedHousesFormNewCircle(t *testing.T) {
 		cleo.PostWithPassword("/box/out/own", "cleo", "circle", "Bantams", "with", string(ash.ID())).WantText("Bantams was created with all your existing data")
 		dora.WaitForText("/box/out", "Join Bantams")
 		dora.PostWithPassword("/box/out/own", "dora", "circle", "Bantams", "with", string(elm.ID())).WantText("This box is joining Bantams.")
-		v.restartAfterCircleMove(ash)
-		v.checkDurableWrite(ash, "/went.txt", 2)
-		v.checkDurableWrite(mill, "/stayed.txt", 2)
+		restartAfterCircleMove(v, ash)
+		checkDurableWrite(v, ash, "/went.txt", 2)
+		checkDurableWrite(v, mill, "/stayed.txt", 2)
 		ash.WaitForFile("robin", "/before.txt", []byte("from before"), time.Minute)
 
 		time.Sleep(time.Minute)
 		annaAtAsh := ash.LoggedInBrowser("anna")
 		for _, response := range []pagetest.Response{annaAtAsh.Get("/").WantText("Your files are at Mill Lane and Oak Lane, not on this side."), dora.Get("/circle")} {
-			pagetest.WantNo(v.t, response.Text(), "@fault.no-copy.lost.refused", "@calm.lost.perhaps", "@calm.nowhere", "@calm.lost", "@calm.lost.some", "@diary.files-given-up.lost~can’t be recovered", "@diary.files-lost.lost")
+			pagetest.WantNo(v.T, response.Text(), "@fault.no-copy.lost.refused", "@calm.lost.perhaps", "@calm.nowhere", "@calm.lost", "@calm.lost.some", "@diary.files-given-up.lost~can’t be recovered", "@diary.files-lost.lost")
 		}
-		if r, err := ash.Core().Status.Report(v.t.Context()); err != nil || r.SafetyVerdict != status.VerdictSafe {
-			v.t.Errorf("the new circle says %q, %v", r.SummaryText, err)
+		if r, err := ash.Core().Status.Report(v.T.Context()); err != nil || r.SafetyVerdict != status.VerdictSafe {
+			v.T.Errorf("the new circle says %q, %v", r.SummaryText, err)
 		}
 		annaAtAsh.Get("/").WantText("There’s nothing to show here because your files stayed with the other side when the circle was split.")
 		annaAtAsh.Get("/files/anna").WantText("These files stayed with the other side", "Nothing is lost")

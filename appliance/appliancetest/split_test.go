@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"redhen/appliance/appliancetest"
@@ -18,64 +17,35 @@ import (
 	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/i18n"
-	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/testtier"
 )
 
-// webCircleEnv is a circle with the web UI enabled. The user robin has an account but no box.
-type webCircleEnv struct {
-	*appliancetest.Env
-	t *testing.T
-}
-
-// withWebCircle runs fn in simulated time with a circle that has one house for each of the given
-// keepers.
-func withWebCircle(t *testing.T, keepers []string, fn func(v webCircleEnv, boxes []*appliancetest.Box)) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}, EnableWebUI: true})
-		for i, keeper := range keepers {
-			name := []string{"Mill", "Oak", "Elm", "Ash"}[i]
-			if b := w.StartBox(strings.ToLower(name), name+" Lane", w.Net.AddMachine()); i == 0 {
-				b.CreateCircle("Henhouse", keeper)
-			} else {
-				b.Join(w.Boxes()[0], keeper)
-			}
-		}
-		first := w.Boxes()[0]
-		first.AddAccount("robin")
-		w.WaitForReplication(min(len(keepers), 3), 5*time.Minute)
-		first.MustWrite("robin", "/before.txt", []byte("from before"))
-		w.WaitSettled()
-		fn(webCircleEnv{w, t}, w.Boxes())
-	})
-}
-
 // checkDurableWrite waits until box b can commit writes and robin's space is replicated in the
 // given number of houses. It then checks that a new file is durable in that many houses.
-func (e webCircleEnv) checkDurableWrite(b *appliancetest.Box, path string, houses int) {
-	e.t.Helper()
+func checkDurableWrite(e appliancetest.WebCircle, b *appliancetest.Box, path string, houses int) {
+	e.T.Helper()
 	e.WaitUntil(b.Name+" decides, and has its copies", 3*time.Minute, func() bool {
-		r, err := b.Core().Status.Report(e.t.Context())
+		r, err := b.Core().Status.Report(e.T.Context())
 		s, _ := r.SpaceByName("robin")
 		return err == nil && !b.RaftNode().Partitioned() && s.IsComplete() && len(s.HousesWithCompleteCopy) == houses && s.VotingHouseCount == houses
 	})
 	if a := b.MustWrite("robin", path, []byte(path)); a.DurableCopyCount < houses {
-		e.t.Errorf("%s is kept in %d houses, want %d", path, a.DurableCopyCount, houses)
+		e.T.Errorf("%s is kept in %d houses, want %d", path, a.DurableCopyCount, houses)
 	}
 }
 
-func (e webCircleEnv) checkZipEntry(response pagetest.Response, name, want string) {
-	e.t.Helper()
+func checkZipEntry(e appliancetest.WebCircle, response pagetest.Response, name, want string) {
+	e.T.Helper()
 	z, err := zip.NewReader(strings.NewReader(response.Body), int64(len(response.Body)))
 	if err != nil {
-		e.t.Fatalf("no zip (%d): %v", response.StatusCode, err)
+		e.T.Fatalf("no zip (%d): %v", response.StatusCode, err)
 	}
 	f, err := z.Open(name)
 	if err != nil {
-		e.t.Fatal(err)
+		e.T.Fatal(err)
 	}
 	if got, err := io.ReadAll(f); err != nil || string(got) != want {
-		e.t.Errorf("%s in the zip: %q, %v", name, got, err)
+		e.T.Errorf("%s in the zip: %q, %v", name, got, err)
 	}
 }
 
@@ -84,13 +54,13 @@ func (e webCircleEnv) checkZipEntry(response pagetest.Response, name, want strin
 // continue with them in a circle of her own.
 func TestStolen_RemovedKeeperKeepsBoxAndFiles(t *testing.T) {
 	testtier.LongOnly(t)
-	withWebCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna", "bela", "cleo"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
 		mill, oak, elm := boxes[0], boxes[1], boxes[2]
 		elm.MustWrite("cleo", "/hen.txt", []byte("hers"))
 		anna := mill.LoggedInBrowser("anna")
 		text := anna.Get("/circle/gone?box=elm").WantText("@part.stolen.warning").Text()
 		if i := strings.Index(text, i18n.English().Translate("part.offer")); i < 0 || i > strings.Index(text, i18n.English().Translate("gone.fate.stolen")) {
-			v.t.Errorf("stolen is offered first: %s", text)
+			v.T.Errorf("stolen is offered first: %s", text)
 		}
 		anna.PostWithPassword("/circle/gone", "anna", "box", "elm", "fate", "stolen", "confirm", "Elm Lane").WantText("1 more keeper needs to confirm")
 		time.Sleep(time.Second)
@@ -104,34 +74,34 @@ func TestStolen_RemovedKeeperKeepsBoxAndFiles(t *testing.T) {
 		cleo := elm.LoggedInBrowser("cleo")
 		cleo.Get("/").WantText("@out.head.stolen", "is only stored in this house")
 		cleo.Get("/circle").WantText("The person anna and The person bela", "Download: Your files", "@out.own", "@out.anew.text")
-		v.checkZipEntry(cleo.Get("/zip/cleo/"), "hen.txt", "hers")
+		checkZipEntry(v, cleo.Get("/zip/cleo/"), "hen.txt", "hers")
 		basic := "Basic " + base64.StdEncoding.EncodeToString([]byte("cleo:"+appliancetest.PasswordFor("cleo")))
 		if got := elm.NewBrowser().Do(http.MethodGet, "/dav/cleo/hen.txt", nil, "Authorization", basic); got.Body != "hers" {
-			v.t.Errorf("her file by WebDAV: %d %s", got.StatusCode, got.Body)
+			v.T.Errorf("her file by WebDAV: %d %s", got.StatusCode, got.Body)
 		}
-		member := api.Caller{Account: mustAccountID(v.t, elm, "robin"), Credential: api.ByPassword}
-		if _, err := boxapi.ListEvents.Do(v.t.Context(), elm.Operations(), member, boxapi.EventsRequest{}); !errors.Is(err, circle.ErrExcluded) {
-			v.t.Errorf("a member asks for the event log, which no page shows here: %v", err)
+		member := api.Caller{Account: appliancetest.MustAccountID(v.T, elm, "robin"), Credential: api.ByPassword}
+		if _, err := boxapi.ListEvents.Do(v.T.Context(), elm.Operations(), member, boxapi.EventsRequest{}); !errors.Is(err, circle.ErrExcluded) {
+			v.T.Errorf("a member asks for the event log, which no page shows here: %v", err)
 		}
-		if _, err := boxapi.GetStatus.Do(v.t.Context(), elm.Operations(), member, api.None{}); !errors.Is(err, circle.ErrExcluded) {
-			v.t.Errorf("a member asks for the status, which no page shows here: %v", err)
+		if _, err := boxapi.GetStatus.Do(v.T.Context(), elm.Operations(), member, api.None{}); !errors.Is(err, circle.ErrExcluded) {
+			v.T.Errorf("a member asks for the status, which no page shows here: %v", err)
 		}
 		removed := ops.NewRegistry(ops.Config{Circle: mill.Circle(), BoxID: elm.ID()}) // as on a box that has applied its own removal
 		removed.Add(ops.Domains{}.Operations()...)
-		formerKeeper := api.Caller{Account: mustAccountID(v.t, mill, "cleo"), Credential: api.ByPassword}
-		if err := removed.Check(v.t.Context(), formerKeeper, boxapi.RemoveDomain.Route); err != ops.ErrNotKeeper {
-			v.t.Errorf("the keeper of a removed box may change the circle's name: %v", err)
+		formerKeeper := api.Caller{Account: appliancetest.MustAccountID(v.T, mill, "cleo"), Credential: api.ByPassword}
+		if err := removed.Check(v.T.Context(), formerKeeper, boxapi.RemoveDomain.Route); err != ops.ErrNotKeeper {
+			v.T.Errorf("the keeper of a removed box may change the circle's name: %v", err)
 		}
 		robin := elm.LoggedInBrowser("robin")
 		robin.Get("/box/out").WantText("@out.keeper")
 		robin.PostWithPassword("/box/out/own", "robin", "circle", "Mine")
 		cleo.PostForm("/box/out/own", "circle", "Elms", "password", "a thief's guess").WantText("Wrong password")
 		cleo.PostWithPassword("/box/out/own", "cleo", "circle", "Elms").WantText("@own.done|circle=Elms")
-		v.checkDurableWrite(elm, "/alone.txt", 1)
+		checkDurableWrite(v, elm, "/alone.txt", 1)
 		elm.MustHaveFile("cleo", "/hen.txt", []byte("hers"))
 		elm.AddAccount("dora")
-		if isActiveMember(v.t, mill, elm.ID()) {
-			v.t.Error("it is back")
+		if appliancetest.IsActiveMember(v.T, mill, elm.ID()) {
+			v.T.Error("it is back")
 		}
 	})
 }

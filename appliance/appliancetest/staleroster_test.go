@@ -23,7 +23,7 @@ func TestStaleRoster_BoxRestoredFromEarlyBackupRecovers(t *testing.T) {
 			w := newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
 			oak, copied := w.StartBox("oak", "Oak Street", w.Net.AddMachine()), t.TempDir()
 			oak.CreateCircle("Henhouse", "ada")
-			files := map[string][]byte{"before": randomBytes(1, 100), "together": randomBytes(2, 100_000), "alone": randomBytes(3, 100_000)}
+			files := map[string][]byte{"before": appliancetest.RandomBytes(1, 100), "together": appliancetest.RandomBytes(2, 100_000), "alone": appliancetest.RandomBytes(3, 100_000)}
 			oak.MustWrite("ada", "before", files["before"])
 			oak.Stop()
 			must(t, os.CopyFS(copied, os.DirFS(oak.StateDir)))
@@ -41,7 +41,7 @@ func TestStaleRoster_BoxRestoredFromEarlyBackupRecovers(t *testing.T) {
 			oak.Start()
 			oak.MustWrite("ada", "alone", files["alone"])
 			faultReported := func() bool {
-				return slices.ContainsFunc(reportedFaults(t, w.Boxes()[1]), func(f status.Fault) bool { return f.Code == status.CodeIgnoredByPeer })
+				return slices.ContainsFunc(appliancetest.ReportedFaults(t, w.Boxes()[1]), func(f status.Fault) bool { return f.Code == status.CodeIgnoredByPeer })
 			}
 			if time.Sleep(2 * time.Minute); faultReported() {
 				t.Error("told while it may be a fire drill")

@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/backups/backupstest"
 	"redhen/provision/p2p/p2ptest"
 )
 
 // TestPair_StatusIsCalmFromApprovalToReplacement follows two houses behind routers without UPnP.
 func TestPair_StatusIsCalmFromApprovalToReplacement(t *testing.T) {
-	withTwoHomes(t, p2ptest.PortRestricted, func(v webCircleEnv, oak, mill *appliancetest.Box) {
+	withTwoHomes(t, p2ptest.PortRestricted, func(v appliancetest.WebCircle, oak, mill *appliancetest.Box) {
 		ada := oak.LoggedInBrowser("ada")
 		invitation := ada.PostForm("/invite/box", "friend", "here")
 		mill.NewBrowser().PostForm("/join", "ticket", invitation.Matches(`>([^<]*)</textarea>`)[0], "house", "Mill Lane", "box", "mill",
@@ -34,7 +35,7 @@ func TestPair_StatusIsCalmFromApprovalToReplacement(t *testing.T) {
 			ada.Get("/circle").WantText("Mill Lane is offline. Backed‑up files are still stored here.", "@fault.alone.lost.pair").WantNo("UPnP", "@fault.nobody-outside.what")
 		}
 		ada.Get("/circle/takeover").WantText("@brief.pair", "@brief.pair.gap|house=Mill Lane").WantNo("@brief.gap")
-		must(v.t, oak.Circle().TakeOver(v.t.Context(), []string{"Mill Lane"}, "ada", appliancetest.PasswordFor("ada")))
+		must(v.T, oak.Circle().TakeOver(v.T.Context(), []string{"Mill Lane"}, "ada", appliancetest.PasswordFor("ada")))
 		ada.WaitForText("/circle", "@fault.last-writes-unknown.lost")
 
 		v.StartBox("dale", "Dale Farm", v.Net.AddMachine()).Join(oak, "bert")
@@ -43,16 +44,16 @@ func TestPair_StatusIsCalmFromApprovalToReplacement(t *testing.T) {
 }
 
 func TestRemovedNote_EndsForTheRestoredBoxOnly(t *testing.T) {
-	withTwoHomes(t, p2ptest.PortRestricted, func(v webCircleEnv, oak, mill *appliancetest.Box) {
+	withTwoHomes(t, p2ptest.PortRestricted, func(v appliancetest.WebCircle, oak, mill *appliancetest.Box) {
 		mill.Join(oak, "bert")
 		v.WaitSettled()
-		dir := addBackupDirectory(v.t, oak)
-		mustRunBackup(v.t, oak)
-		destroyAll(v.Env)
-		page := restoreOntoNewBox(v.t, v.Env, "new", dir, asKeeper("ada")).LoggedInBrowser("ada").Get("/circle")
+		dir := backupstest.AddDirectory(v.T, oak)
+		backupstest.MustRun(v.T, oak)
+		appliancetest.DestroyAll(v.Env)
+		page := backupstest.RestoreOntoNewBox(v.T, v.Env, "new", dir, backupstest.AsKeeper("ada")).LoggedInBrowser("ada").Get("/circle")
 		page.WantText("@fault.last-writes-unknown.what|place=Mill at Mill Lane").WantNo("@fault.last-writes-unknown.what|place=Oak at Oak Lane")
 		if notes := page.Matches(`name="note" value="([^"]+)"`); len(notes) != 1 {
-			v.t.Errorf("the page has the notes %q", notes)
+			v.T.Errorf("the page has the notes %q", notes)
 		}
 	})
 }

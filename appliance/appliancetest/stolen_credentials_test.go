@@ -19,8 +19,8 @@ import (
 // credentials.
 func TestStolen_RevokesAndQueuesCredentials(t *testing.T) {
 	testtier.LongOnly(t)
-	withWebCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, ctx, mill, oak, elm := v.t, v.t.Context(), boxes[0], boxes[1], boxes[2]
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna", "bela", "cleo"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, ctx, mill, oak, elm := v.T, v.T.Context(), boxes[0], boxes[1], boxes[2]
 		v.WaitSettled()
 		appPassword := func(box *appliancetest.Box, name string) string {
 			_, password, err := box.Circle().AddAppPassword(ctx, "robin", name)
@@ -29,13 +29,13 @@ func TestStolen_RevokesAndQueuesCredentials(t *testing.T) {
 		}
 		canAuthenticate := func(password string) (basic, digest bool) {
 			const path = "/dav/robin/before.txt"
-			challenge := sendClientRequest(oak, "GET", path, "", "")
-			return sendClientRequest(oak, "GET", path, "", basicAuth("robin", password)).StatusCode == http.StatusOK,
-				sendClientRequest(oak, "GET", path, "", digestAuth(challenge, "robin", password, path)).StatusCode == http.StatusOK
+			challenge := appliancetest.SendClientRequest(oak, "GET", path, "", "")
+			return appliancetest.SendClientRequest(oak, "GET", path, "", appliancetest.BasicAuth("robin", password)).StatusCode == http.StatusOK,
+				appliancetest.SendClientRequest(oak, "GET", path, "", appliancetest.DigestAuth(challenge, "robin", password, path)).StatusCode == http.StatusOK
 		}
 		ownerPassword, thiefPassword := appPassword(mill, "Laptop"), appPassword(elm, "Burner")
 		elm.AddAccount("eve")
-		invite, err := elm.Circle().InviteUser(ctx, mustAccountID(t, elm, "cleo"), "mallory", "Mallory")
+		invite, err := elm.Circle().InviteUser(ctx, appliancetest.MustAccountID(t, elm, "cleo"), "mallory", "Mallory")
 		must(t, err)
 		must(t, elm.Circle().ChangePassword(ctx, "robin", appliancetest.PasswordFor("robin"), "the thief chose this one"))
 		time.Sleep(5 * time.Second)
@@ -47,7 +47,7 @@ func TestStolen_RevokesAndQueuesCredentials(t *testing.T) {
 			_, err := mill.Circle().DeclareStolen(ctx, "elm", "", keeper, appliancetest.PasswordFor(keeper))
 			must(t, err)
 		}
-		v.WaitUntil("oak knows", time.Minute, func() bool { return !isActiveMember(t, oak, elm.ID()) })
+		v.WaitUntil("oak knows", time.Minute, func() bool { return !appliancetest.IsActiveMember(t, oak, elm.ID()) })
 		fresh := appPassword(oak, "New laptop")
 		for _, c := range []struct {
 			name, password string
@@ -71,7 +71,7 @@ func TestStolen_RevokesAndQueuesCredentials(t *testing.T) {
 		anna.Get("/").WantText("@review.title", "@review.call|n=2", "@theft.own.password")
 		must(t, oak.Circle().ChangePassword(ctx, "cleo", appliancetest.PasswordFor("cleo"), "one that the thief has no hash of"))
 		stolen, _ := oak.Circle().Roster().Box(elm.ID())
-		if oak.Circle().CredentialsAtRisk(mustAccountID(t, oak, "cleo"), stolen).IsPasswordExposed {
+		if oak.Circle().CredentialsAtRisk(appliancetest.MustAccountID(t, oak, "cleo"), stolen).IsPasswordExposed {
 			t.Error("a password that was chosen after the theft is at risk")
 		}
 		var form []string

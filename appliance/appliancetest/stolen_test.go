@@ -72,15 +72,15 @@ func keyRingNames(t *testing.T, b *appliancetest.Box) (names []string) {
 // be invalid elsewhere, and the secrets that it knew must be rotated. The box must be unable to
 // rejoin or to add a user.
 func TestStolen_BoxIsLockedOutAndSecretsRotate(t *testing.T) {
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
-		token, _, err := c.hill.Authenticator().Login(t.Context(), "zoe", appliancetest.PasswordFor("zoe"))
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
+		token, _, err := c.Hill.Authenticator().Login(t.Context(), "zoe", appliancetest.PasswordFor("zoe"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := c.oak.Authenticator().VerifySession(token); err != nil {
+		if _, err := c.Oak.Authenticator().VerifySession(token); err != nil {
 			t.Fatalf("before the theft: %v", err)
 		}
-		if err := openVault(t, c.oak).Put(t.Context(), "test/token", []byte("hush")); err != nil {
+		if err := openVault(t, c.Oak).Put(t.Context(), "test/token", []byte("hush")); err != nil {
 			t.Fatal(err)
 		}
 		canDecrypt := func(b *appliancetest.Box, name string) bool {
@@ -88,21 +88,21 @@ func TestStolen_BoxIsLockedOutAndSecretsRotate(t *testing.T) {
 			return err == nil
 		}
 		c.WaitUntil("all know the secret", 5*time.Minute, func() bool {
-			return canDecrypt(c.oak, "test/token") && canDecrypt(c.mill, "test/token") && canDecrypt(c.hill, "test/token")
+			return canDecrypt(c.Oak, "test/token") && canDecrypt(c.Mill, "test/token") && canDecrypt(c.Hill, "test/token")
 		})
-		initialRings := keyRingNames(t, c.oak)
+		initialRings := keyRingNames(t, c.Oak)
 
-		hill := c.hill.ID()
+		hill := c.Hill.ID()
 		for i, keeper := range []string{"ada", "bert"} {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			signaturesNeeded, err := c.mill.Circle().DeclareStolen(ctx, "hill", "", keeper, appliancetest.PasswordFor(keeper))
+			signaturesNeeded, err := c.Mill.Circle().DeclareStolen(ctx, "hill", "", keeper, appliancetest.PasswordFor(keeper))
 			cancel()
 			if err != nil || signaturesNeeded != 1-i {
 				t.Fatalf("%s says that hill is stolen: %d more needed, %v", keeper, signaturesNeeded, err)
 			}
 		}
-		for _, b := range []*appliancetest.Box{c.oak, c.mill} {
-			c.WaitUntil(b.Name+" shuts it out", 5*time.Minute, func() bool { return !isActiveMember(t, b, hill) })
+		for _, b := range []*appliancetest.Box{c.Oak, c.Mill} {
+			c.WaitUntil(b.Name+" shuts it out", 5*time.Minute, func() bool { return !appliancetest.IsActiveMember(t, b, hill) })
 			if _, err := b.Authenticator().VerifySession(token); !errors.Is(err, account.ErrInvalidSession) {
 				t.Errorf("%s takes a session of it: %v", b.Name, err)
 			}
@@ -114,57 +114,57 @@ func TestStolen_BoxIsLockedOutAndSecretsRotate(t *testing.T) {
 				return len(now) == 1 && !slices.Equal(now, initialRings) && canDecrypt(b, "test/token")
 			})
 		}
-		if len(eventsOfKind(t, c.oak, "box-stolen")) != 1 {
+		if len(appliancetest.EventsOfKind(t, c.Oak, "box-stolen")) != 1 {
 			t.Error("the diary does not tell of it once")
 		}
 
-		if err := openVault(t, c.oak).Put(t.Context(), "test/next", []byte("hush")); err != nil {
+		if err := openVault(t, c.Oak).Put(t.Context(), "test/next", []byte("hush")); err != nil {
 			t.Fatal(err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		carl, err := c.hill.Circle().Account("carl")
+		carl, err := c.Hill.Circle().Account("carl")
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := c.hill.Circle().AddAccount(ctx, carl.ID, appliancetest.UserFor("eve")); err == nil {
+		if _, err := c.Hill.Circle().AddAccount(ctx, carl.ID, appliancetest.UserFor("eve")); err == nil {
 			t.Error("it still decides something")
 		}
 		// The stolen box has been trying to rejoin all this time.
-		if isActiveMember(t, c.oak, hill) {
+		if appliancetest.IsActiveMember(t, c.Oak, hill) {
 			t.Error("it is back")
 		}
-		if _, err := c.oak.Circle().Account("eve"); err == nil {
+		if _, err := c.Oak.Circle().Account("eve"); err == nil {
 			t.Error("it let somebody in")
 		}
-		c.WaitUntil("mill opens what was sealed since", time.Minute, func() bool { return canDecrypt(c.mill, "test/next") })
-		if canDecrypt(c.hill, "test/next") {
+		c.WaitUntil("mill opens what was sealed since", time.Minute, func() bool { return canDecrypt(c.Mill, "test/next") })
+		if canDecrypt(c.Hill, "test/next") {
 			t.Error("it opens that, too")
 		}
-		key := readBoxKey(t, c.hill)
-		c.hill.Stop()
+		key := readBoxKey(t, c.Hill)
+		c.Hill.Stop()
 		checkStolenKeyIsRefused(t, c, key)
 	})
 }
 
 // checkStolenKeyIsRefused connects with the key of the stolen box while an open ticket lets unknown
 // peers connect, and checks that no protocol gives it any data.
-func checkStolenKeyIsRefused(t *testing.T, c threeHouseEnv, key ident.Key) {
+func checkStolenKeyIsRefused(t *testing.T, c appliancetest.ThreeHouses, key ident.Key) {
 	t.Helper()
 	peer := p2ptest.StartBox(t, c.Net.AddMachine(), p2p.Config{Key: key})
 	defer peer.Stop()
-	c.oak.CreateTicket()
+	c.Oak.CreateTicket()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	if err := peer.ConnectPairingPartner(ctx, p2p.PairingTarget{Box: c.oak.ID(), Addrs: c.oak.Host().Addrs()}); err != nil {
+	if err := peer.ConnectPairingPartner(ctx, p2p.PairingTarget{Box: c.Oak.ID(), Addrs: c.Oak.Host().Addrs()}); err != nil {
 		t.Fatalf("the door is not open: %v", err)
 	}
 	for _, protocol := range memberOnlyProtocols() {
-		if got, err := probeProtocol(ctx, peer, c.oak.ID(), protocol); err == nil || len(got) > 0 {
+		if got, err := probeProtocol(ctx, peer, c.Oak.ID(), protocol); err == nil || len(got) > 0 {
 			t.Errorf("%s answers a thief: %x, %v", protocol, got, err)
 		}
 	}
-	if got, err := probeProtocol(ctx, peer, c.oak.ID(), pair.ProtocolID); len(got) > 32 {
+	if got, err := probeProtocol(ctx, peer, c.Oak.ID(), pair.ProtocolID); len(got) > 32 {
 		t.Errorf("pairing tells a thief %x, %v", got, err)
 	}
 }

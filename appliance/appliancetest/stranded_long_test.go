@@ -49,7 +49,7 @@ func TestStrandedWrites_AreShownUntilTheOwnerDismissesThem(t *testing.T) {
 
 // The survivor never learns of this write, so it must not claim that nothing is lost.
 func TestTakeover_AdmitsThatWritesOfACutOffBoxAreUnknown(t *testing.T) {
-	withLoneSurvivor(t, func(t *testing.T, _ *appliancetest.Env, mill, oak *appliancetest.Box) {
+	appliancetest.WithLoneSurvivor(t, testFeatures, func(t *testing.T, _ *appliancetest.Env, mill, oak *appliancetest.Box) {
 		mill.Stop()
 		oak.Start()
 		time.Sleep(time.Minute)

@@ -23,7 +23,7 @@ func TestPower_KeeperSeesConsequencesAndConfirms(t *testing.T) {
 		w := newSimulation(t, appliancetest.Config{EnableWebUI: true, ModifyConfig: func(b *appliancetest.Box, c *core.Config) {
 			c.Power = &power.Controller{OwnsMachine: b.Name == "mill", IsReleaseOnTrial: onTrial.Load, Stop: func(a power.Action) { stopped <- b.Name + " " + string(a) }}
 		}})
-		mill, oak := startBoxWithCircle(w, "mill", "Mill Lane", "Hens", "anna", w.Net.AddMachine()), w.StartBox("oak", "Oak Street", w.Net.AddMachine())
+		mill, oak := appliancetest.StartBoxWithCircle(w, "mill", "Mill Lane", "Hens", "anna", w.Net.AddMachine()), w.StartBox("oak", "Oak Street", w.Net.AddMachine())
 		anna, password := mill.LoggedInBrowser("anna"), appliancetest.PasswordFor("anna")
 		anna.Get("/box").WantStatus(http.StatusOK).WantHTML(`href="/box/log"`, `href="/box/restart"`, `href="/box/shutdown"`)
 		anna.Get("/box/shutdown").WantStatus(http.StatusOK).WantHTML("@power.others.none", "press its power button")
@@ -85,7 +85,7 @@ func TestSystemLog_ContainsNoCredentials(t *testing.T) {
 		for range 7 {
 			clara.PostForm("/login", "login", "typed into the wrong field", "password", "a mistyped password")
 		}
-		anna.Do("PROPFIND", "/dav/anna/", nil, "Authorization", basicAuth("anna", appPassword), "Depth", "0").WantStatus(http.StatusMultiStatus).WantHTML("anna")
+		anna.Do("PROPFIND", "/dav/anna/", nil, "Authorization", appliancetest.BasicAuth("anna", appPassword), "Depth", "0").WantStatus(http.StatusMultiStatus).WantHTML("anna")
 
 		download := anna.Get("/box/log.txt").WantStatus(http.StatusOK).WantHTML("circle founded", "ticket issued")
 		anna.Get("/box/log").WantStatus(http.StatusOK).WantHTML("ticket issued")

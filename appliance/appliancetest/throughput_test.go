@@ -70,13 +70,15 @@ func (e throughputEnv) openAdaSpace(b *appliancetest.Box) *space.FS {
 // workload maps file paths to file contents.
 type workload map[string][]byte
 
-func videoWorkload() workload { return workload{"/film.mp4": randomBytes(1, *transferMiB<<20)} }
+func videoWorkload() workload {
+	return workload{"/film.mp4": appliancetest.RandomBytes(1, *transferMiB<<20)}
+}
 
 func photoWorkload() workload {
 	l := workload{}
 	for i, remaining := 0, *transferMiB<<20; remaining > 0; i++ {
 		size := min(remaining, 3e6+i*1_700_003%5e6)
-		l[fmt.Sprintf("/%d.jpg", i)], remaining = randomBytes(byte(i), size), remaining-size
+		l[fmt.Sprintf("/%d.jpg", i)], remaining = appliancetest.RandomBytes(byte(i), size), remaining-size
 	}
 	return l
 }
@@ -200,7 +202,7 @@ func TestThroughput_LargeFilesSaturateUplink(t *testing.T) {
 func TestThroughput_CatchUpUsesBothPeers(t *testing.T) {
 	forEachWorkload(t, func(s throughputEnv, l workload) {
 		s.hill.Stop()
-		oak, last := s.openAdaSpace(s.oak), workload{"/last.jpg": randomBytes(200, 1e6)}
+		oak, last := s.openAdaSpace(s.oak), workload{"/last.jpg": appliancetest.RandomBytes(200, 1e6)}
 		s.uploadWorkload(oak, l)
 		s.waitForWorkload(s.mill, s.openAdaSpace(s.mill), l)
 		s.uploadWorkload(oak, last)

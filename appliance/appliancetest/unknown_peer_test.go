@@ -33,16 +33,6 @@ func memberOnlyProtocols() []string {
 	}
 }
 
-// libp2pProtocols returns the libp2p protocols that a box serves. They exchange identities and
-// addresses on a connection that the connection gater has admitted, relay subject to an access
-// list, and punch holes through NATs.
-func libp2pProtocols() []string {
-	return []string{
-		"/ipfs/id/1.0.0", "/ipfs/id/push/1.0.0", "/ipfs/ping/1.0.0", "/libp2p/circuit/relay/0.2.0/hop",
-		"/libp2p/circuit/relay/0.2.0/stop", "/libp2p/dcutr",
-	}
-}
-
 // TestProtocols_RefuseUnknownPeer checks that a box that was never admitted gets no data from any
 // protocol. While no ticket is open, it must not even be able to connect. While a ticket is open,
 // it may use only the pairing protocol.
@@ -57,7 +47,7 @@ func TestProtocols_RefuseUnknownPeer(t *testing.T) {
 		w.WaitForReplication(2, 5*time.Minute)
 		all := oak.Host().Protocols()
 		for _, p := range all {
-			if p != pair.ProtocolID && !slices.Contains(memberOnlyProtocols(), p) && !slices.Contains(libp2pProtocols(), p) {
+			if p != pair.ProtocolID && !slices.Contains(memberOnlyProtocols(), p) && !slices.Contains(appliancetest.Libp2pProtocols(), p) {
 				t.Errorf("%s is not in any list: who may open it?", p)
 			}
 		}

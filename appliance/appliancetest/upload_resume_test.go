@@ -32,7 +32,7 @@ func TestUploads_SurviveCrashAndGarbageCollection(t *testing.T) {
 		const folder, sent = "/remote.php/dav/uploads/zoe/1", 1_200_000
 		jar, _ := cookiejar.New(nil) // never fails
 		app, browser := desktopClient{t, jar}, box.LoggedInBrowser("zoe")
-		appVideo, browserVideo := randomBytes(1, sent), randomBytes(2, sent+100)
+		appVideo, browserVideo := appliancetest.RandomBytes(1, sent), appliancetest.RandomBytes(2, sent+100)
 		sendPiece := func(from, to int) {
 			t.Helper()
 			var begun struct{ ID string }
@@ -50,7 +50,7 @@ func TestUploads_SurviveCrashAndGarbageCollection(t *testing.T) {
 			time.Sleep(time.Minute)
 		}
 		// This file would fit only if the chunks of the two uploads were collected as garbage.
-		app.mustRequest(507, box, "PUT", "/large", string(randomBytes(3, 7e6)))
+		app.mustRequest(507, box, "PUT", "/large", string(appliancetest.RandomBytes(3, 7e6)))
 
 		sendPiece(sent, len(browserVideo))
 		app.mustRequest(201, box, "MOVE", folder+"/.file", "", "Destination", zoeFileHref("/app.mov"))

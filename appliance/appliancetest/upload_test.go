@@ -67,23 +67,23 @@ func checkFileAbsent(t *testing.T, b *appliancetest.Box, path string) {
 // second upload must succeed.
 func TestUpload_FailsCleanlyWhenReceivingBoxCrashes(t *testing.T) {
 	testtier.LongOnly(t)
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
-		body := randomBytes(7, 10<<20)
-		s := startUpload(c.hill, "/film.mp4", body, 1<<20)
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
+		body := appliancetest.RandomBytes(7, 10<<20)
+		s := startUpload(c.Hill, "/film.mp4", body, 1<<20)
 		time.Sleep(5 * time.Second)
-		c.hill.Crash()
+		c.Hill.Crash()
 		s.wait(t, time.Minute)
 		userErr := space.ExplainError(s.err)
 		t.Logf("the answer: %v: %s", s.err, userErr)
 		if s.err == nil {
 			t.Errorf("answered %+v", s.result)
 		}
-		checkFileAbsent(t, c.oak, "/film.mp4")
-		checkFileAbsent(t, c.mill, "/film.mp4")
-		c.hill.Start()
+		checkFileAbsent(t, c.Oak, "/film.mp4")
+		checkFileAbsent(t, c.Mill, "/film.mp4")
+		c.Hill.Start()
 		c.WaitForReplication(3, time.Minute)
-		checkFileAbsent(t, c.hill, "/film.mp4")
-		if a := c.hill.MustWrite("zoe", "/film.mp4", body); a.DurableCopyCount < 2 || !a.WasCreated || a.IsConflictCopy {
+		checkFileAbsent(t, c.Hill, "/film.mp4")
+		if a := c.Hill.MustWrite("zoe", "/film.mp4", body); a.DurableCopyCount < 2 || !a.WasCreated || a.IsConflictCopy {
 			t.Errorf("sent again: %+v", a)
 		}
 		for _, b := range c.Boxes() {
@@ -96,10 +96,10 @@ func TestUpload_FailsCleanlyWhenReceivingBoxCrashes(t *testing.T) {
 // middle of an upload. The upload must continue and succeed, and the file must reach every house.
 func TestUpload_SurvivesCrashOfAnotherHouse(t *testing.T) {
 	testtier.LongOnly(t)
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
-		for i, crashed := range []*appliancetest.Box{c.mill, c.oak} {
-			path, body := fmt.Sprintf("/film %d.mp4", i), randomBytes(byte(i), 10<<20)
-			s := startUpload(c.hill, path, body, 1<<20)
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
+		for i, crashed := range []*appliancetest.Box{c.Mill, c.Oak} {
+			path, body := fmt.Sprintf("/film %d.mp4", i), appliancetest.RandomBytes(byte(i), 10<<20)
+			s := startUpload(c.Hill, path, body, 1<<20)
 			time.Sleep(9800 * time.Millisecond) // the last chunks are in transit
 			crashed.Crash()
 			s.wait(t, time.Minute)
@@ -121,21 +121,21 @@ func TestUpload_SurvivesCrashOfAnotherHouse(t *testing.T) {
 // once the uplink is back.
 func TestUpload_SurvivesUplinkOutage(t *testing.T) {
 	testtier.LongOnly(t)
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
-		body := randomBytes(7, 10<<20)
-		s := startUpload(c.hill, "/film.mp4", body, 1<<20)
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
+		body := appliancetest.RandomBytes(7, 10<<20)
+		s := startUpload(c.Hill, "/film.mp4", body, 1<<20)
 		time.Sleep(5 * time.Second)
-		c.hillRouter.SetUnplugged(true)
+		c.HillRouter.SetUnplugged(true)
 		s.wait(t, time.Minute)
 		if s.err != nil || s.result.DurableCopyCount != 1 {
 			t.Errorf("%+v, %v; want kept in one house", s.result, s.err)
 		}
-		c.hill.MustHaveFile("zoe", "/film.mp4", body)
-		checkFileAbsent(t, c.mill, "/film.mp4")
+		c.Hill.MustHaveFile("zoe", "/film.mp4", body)
+		checkFileAbsent(t, c.Mill, "/film.mp4")
 		time.Sleep(time.Minute)
-		c.hillRouter.SetUnplugged(false)
-		t.Logf("elsewhere %v after the line was back", c.oak.WaitForFile("zoe", "/film.mp4", body, time.Minute))
+		c.HillRouter.SetUnplugged(false)
+		t.Logf("elsewhere %v after the line was back", c.Oak.WaitForFile("zoe", "/film.mp4", body, time.Minute))
 		c.WaitForReplication(3, time.Minute)
-		c.mill.MustHaveFile("zoe", "/film.mp4", body)
+		c.Mill.MustHaveFile("zoe", "/film.mp4", body)
 	})
 }

@@ -28,7 +28,7 @@ import (
 // Each action in this file does one thing at s.box, and records it in the model.
 
 func (s *visibilityStory) accountID(login string) ident.AccountID {
-	return mustAccountID(s.t, s.box, login)
+	return appliancetest.MustAccountID(s.t, s.box, login)
 }
 
 // open returns the view through which a user has at least the given right to an item, and the

@@ -129,7 +129,7 @@ func (s *visibilityStory) checkMail(login string, allowed markerSet) {
 	recent := maps.Clone(allowed)
 	maps.Copy(recent, s.allowedBefore[login])
 	s.allowedBefore[login] = allowed
-	all := s.mail.emailsTo(login)
+	all := s.mail.EmailsTo(login)
 	for _, m := range all[s.checkedMailCounts[login]:] {
 		text := m.Subject + "\n" + m.Text
 		s.checkSecrets(login, recent, "mail", text, findMarkers(text))

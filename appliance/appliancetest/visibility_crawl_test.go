@@ -101,9 +101,9 @@ func (c *crawl) send(r crawlRequest) (pagetest.Response, []marker) {
 	switch first, _, _ := strings.Cut(r.target[1:], "/"); {
 	case c.login == guestLogin:
 	case first == "v1":
-		header = append(header, "Authorization", basicAuth(c.login, appliancetest.PasswordFor(c.login)))
+		header = append(header, "Authorization", appliancetest.BasicAuth(c.login, appliancetest.PasswordFor(c.login)))
 	case slices.Contains([]string{"dav", "remote.php", "index.php", "ocs"}, first):
-		header = append(header, "Authorization", basicAuth(c.login, c.appPassword), "OCS-APIRequest", "true")
+		header = append(header, "Authorization", appliancetest.BasicAuth(c.login, c.appPassword), "OCS-APIRequest", "true")
 	}
 	got := c.browser.Do(r.method, r.target, strings.NewReader(r.body), header...)
 	found := append(findMarkers(got.Body), findMarkers(fmt.Sprint(got.Header))...)

@@ -62,7 +62,7 @@ type visibilityStory struct {
 	t *testing.T
 	// rand serves the checks, which use a varying amount of it, and choices serves the actions.
 	rand, choices *rand.Rand
-	mail          fakeMailServer
+	mail          appliancetest.FakeMailServer
 	alertHour     time.Duration // for the boxes that start next
 	people        []*storyPerson
 	stopped       []*appliancetest.Box
@@ -85,7 +85,7 @@ func startVisibilityStory(t *testing.T, seed uint64) *visibilityStory {
 	time.Sleep(time.Until(time.Date(2030, 3, 1, 9, 0, 0, 0, time.Local)))
 	s := &visibilityStory{
 		t:                 t,
-		alertHour:         alertHour,
+		alertHour:         appliancetest.AlertHour,
 		rand:              rand.New(rand.NewPCG(seed, 0)),
 		choices:           rand.New(rand.NewPCG(seed, 1)),
 		linkHashes:        map[*modelItem]sharelink.KeyHash{},
@@ -95,7 +95,7 @@ func startVisibilityStory(t *testing.T, seed uint64) *visibilityStory {
 	}
 	s.Env = newSimulation(t, appliancetest.Config{
 		EnableWebUI:  true,
-		SendMail:     s.mail.send,
+		SendMail:     s.mail.Send,
 		ModifyConfig: func(_ *appliancetest.Box, cfg *core.Config) { cfg.AlertHour = s.alertHour },
 	})
 	s.box = s.StartBox("ada", "ada's house", s.Net.AddMachine())
@@ -247,7 +247,7 @@ func (s *visibilityStory) playEnding() {
 	for _, login := range storyLogins {
 		s.checkMail(login, s.model.allowed(login))
 	}
-	if !slices.ContainsFunc(storyLogins, func(login string) bool { return markerPattern.MatchString(fmt.Sprint(s.mail.emailsTo(login))) }) {
+	if !slices.ContainsFunc(storyLogins, func(login string) bool { return markerPattern.MatchString(fmt.Sprint(s.mail.EmailsTo(login))) }) {
 		s.t.Error("no email has named anything, so their check proves nothing")
 	}
 	s.t.Logf("%d requests were checked", s.requestCount)

@@ -1,6 +1,6 @@
 //go:build long
 
-package album_test
+package albums_test
 
 import (
 	"errors"

@@ -1,6 +1,6 @@
 //go:build long
 
-package appliancetest_test
+package backups_test
 
 import (
 	"bytes"
@@ -21,6 +21,7 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/backups/backup"
 	"redhen/appliance/feature/backups/backupapi"
+	"redhen/appliance/feature/backups/backupstest"
 	"redhen/appliance/feature/backups/extract"
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/feature/backups/rebuild"
@@ -39,25 +40,25 @@ type damageEnv struct {
 	t     *testing.T
 	w     *appliancetest.Env
 	mill  *appliancetest.Box
-	dir   backupDirectory
+	dir   backupstest.Directory
 	notes map[string][]byte
 	robin circlestate.Space
 }
 
 func withDamageEnv(t *testing.T, fn func(e damageEnv)) {
-	withDatedCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		e := damageEnv{t: v.t, w: v.Env, mill: boxes[0], notes: map[string][]byte{}}
+	appliancetest.WithDatedCircle(t, testFeatures, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		e := damageEnv{t: v.T, w: v.Env, mill: boxes[0], notes: map[string][]byte{}}
 		for i := range 40 {
 			e.writeNote(i, byte(i))
 		}
 		e.mill.MustWrite("anna", "/diary", []byte("diary"))
-		e.dir = addBackupDirectory(e.t, e.mill)
-		mustRunBackup(e.t, e.mill)
+		e.dir = backupstest.AddDirectory(e.t, e.mill)
+		backupstest.MustRun(e.t, e.mill)
 		time.Sleep(time.Hour)
 		e.writeNote(0, 100)
 		e.mill.AddAccount("sam")
-		mustRunBackup(e.t, e.mill)
-		e.robin = readCircleState(e.t, e.mill, func(v circlestate.View) circlestate.Space {
+		backupstest.MustRun(e.t, e.mill)
+		e.robin = appliancetest.ReadCircleState(e.t, e.mill, func(v circlestate.View) circlestate.Space {
 			a, _ := v.AccountByName("robin")
 			return circlestate.Space{ID: a.PersonalSpace, OwnerID: a.ID}
 		})
@@ -67,12 +68,12 @@ func withDamageEnv(t *testing.T, fn func(e damageEnv)) {
 
 func (e damageEnv) writeNote(n int, seed byte) {
 	path := fmt.Sprintf("/note%d", n)
-	e.notes[path] = randomBytes(seed, 12_000)
+	e.notes[path] = appliancetest.RandomBytes(seed, 12_000)
 	e.mill.MustWrite("robin", path, e.notes[path])
 }
 
 func (e damageEnv) lists(date int) *rebuild.Lists {
-	b := newRestoration(e.t, e.dir, "").backup
+	b := backupstest.NewRestoration(e.t, e.dir, "").Backup
 	return testkit.Value(rebuild.OpenLists(e.t.Context(), b.Source, b.Snapshots[date]))
 }
 
@@ -84,10 +85,10 @@ func (e damageEnv) chunksOf(s format.Stream) []chunk.Hash {
 // lose removes both objects of a list's chunk. A backup without second copies is like that after it
 // has lost one.
 func (e damageEnv) lose(h chunk.Hash) (undo func()) {
-	b := newRestoration(e.t, e.dir, "").backup
+	b := backupstest.NewRestoration(e.t, e.dir, "").Backup
 	var paths []string
 	recorder := faultySource{b.Source, func(name format.Name) error {
-		paths = append(paths, filepath.Join(e.dir.path, "objects", name.String()[:2], name.String()))
+		paths = append(paths, filepath.Join(e.dir.Path, "objects", name.String()[:2], name.String()))
 		return nil
 	}}
 	_, _, err := format.NewReader(recorder, b.Newest().Keys).Inspect(e.t.Context(), h, true)
@@ -97,7 +98,7 @@ func (e damageEnv) lose(h chunk.Hash) (undo func()) {
 
 // loseFileChunk removes the object with a chunk of a file from the store below root.
 func (e damageEnv) loseFileChunk(h chunk.Hash, root string) {
-	b := newRestoration(e.t, e.dir, "").backup
+	b := backupstest.NewRestoration(e.t, e.dir, "").Backup
 	var object string
 	recorder := faultySource{b.Source, func(name format.Name) error {
 		object = name.String()
@@ -122,7 +123,7 @@ func hideFiles(t *testing.T, paths ...string) (undo func()) {
 // extractNotes returns the notes that are missing or differ in the newest backup.
 func (e damageEnv) extractNotes() (wrong []string, losses rebuild.Losses) {
 	ctx := e.t.Context()
-	found := newRestoration(e.t, e.dir, "").backup
+	found := backupstest.NewRestoration(e.t, e.dir, "").Backup
 	b, err := extract.Open(ctx, found.Source, found.Newest(), filepath.Join(e.t.TempDir(), "state"))
 	must(e.t, err)
 	defer b.Close()
@@ -142,11 +143,11 @@ func (e damageEnv) extractNotes() (wrong []string, losses rebuild.Losses) {
 // restore restores the newest backup onto a new box, which it does not start.
 func (e damageEnv) restore(name string) (*appliancetest.Box, rebuild.Losses) {
 	b := e.w.AddStoppedBox(name, "", e.w.Net.AddMachine())
-	r := newRestoration(e.t, e.dir, b.StateDir)
-	must(e.t, r.prepare(r.backup.Newest(), asKeeper("anna")))
-	losses, err := r.download(r.backup.Source)
+	r := backupstest.NewRestoration(e.t, e.dir, b.StateDir)
+	must(e.t, r.PrepareSnapshot(r.Backup.Newest(), backupstest.AsKeeper("anna")))
+	losses, err := r.DownloadFrom(r.Backup.Source)
 	must(e.t, err)
-	again, err := r.download(r.backup.Source)
+	again, err := r.DownloadFrom(r.Backup.Source)
 	if must(e.t, err); fmt.Sprint(again) != fmt.Sprint(losses) {
 		e.t.Errorf("a resumed download reports %+v instead of %+v", again, losses)
 	}
@@ -176,15 +177,15 @@ func (e damageEnv) sharedPiece() (chunk.Hash, string) {
 
 func TestBackupDamage_NoSingleFileCostsAList(t *testing.T) {
 	withDamageEnv(t, func(e damageEnv) {
-		destroyAll(e.w)
-		for _, path := range testkit.Value(filepath.Glob(e.dir.path + "/objects/*/*")) {
+		appliancetest.DestroyAll(e.w)
+		for _, path := range testkit.Value(filepath.Glob(e.dir.Path + "/objects/*/*")) {
 			undo := hideFiles(e.t, path)
 			if wrong, losses := e.extractNotes(); len(wrong) > 0 || !losses.IsZero() {
 				e.t.Errorf("without %s, %v are wrong: %+v", path, wrong, losses)
 			}
 			undo()
 		}
-		for _, path := range testkit.Value(filepath.Glob(e.dir.path + "/snapshots/*")) {
+		for _, path := range testkit.Value(filepath.Glob(e.dir.Path + "/snapshots/*")) {
 			must(e.t, os.Truncate(path, 100))
 		}
 		b, losses := e.restore("new")
@@ -198,7 +199,7 @@ func TestBackupDamage_NoSingleFileCostsAList(t *testing.T) {
 
 func TestBackupDamage_HashListOfALargeFileHasACopy(t *testing.T) {
 	files := map[string][]byte{"/film": make([]byte, (manifest.MaxHashesInContent+1)*chunk.MaxSize)}
-	withBackup(t, files, func(t *testing.T, _ *appliancetest.Env, dir backupDirectory) {
+	withBackup(t, files, func(t *testing.T, _ *appliancetest.Env, dir backupstest.Directory) {
 		piece := chunk.Sum(make([]byte, chunk.MaxSize))
 		list := bytes.Repeat(piece[:], manifest.MaxHashesInContent+1)
 		damageEnv{t: t, dir: dir}.lose(chunk.Sum(list)) // fails unless both objects exist
@@ -207,7 +208,7 @@ func TestBackupDamage_HashListOfALargeFileHasACopy(t *testing.T) {
 
 func TestBackupDamage_LostPieceOfAnOlderBackupCostsOnlyItsRecords(t *testing.T) {
 	withDamageEnv(t, func(e damageEnv) {
-		destroyAll(e.w)
+		appliancetest.DestroyAll(e.w)
 		pieces := e.chunksOf(e.lists(1).Index.Spaces[e.robin.ID])
 		for i, h := range pieces {
 			undo := e.lose(h)
@@ -245,7 +246,7 @@ func TestBackupDamage_LostPieceOfAnOlderBackupCostsOnlyItsRecords(t *testing.T) 
 
 func TestBackupDamage_OwnerOfALostListIsToldThatNothingIsBack(t *testing.T) {
 	withDamageEnv(t, func(e damageEnv) {
-		destroyAll(e.w)
+		appliancetest.DestroyAll(e.w)
 		older, newer := e.lists(0), e.lists(1)
 		e.lose(older.Index.Spaces[e.robin.ID][0])
 		e.lose(newer.Index.Spaces[e.robin.ID][0])
@@ -262,7 +263,7 @@ func TestBackupDamage_OwnerOfALostListIsToldThatNothingIsBack(t *testing.T) {
 
 func TestBackupDamage_AnotherDateStandsInForTheIndexOrTheAccounts(t *testing.T) {
 	withDamageEnv(t, func(e damageEnv) {
-		destroyAll(e.w)
+		appliancetest.DestroyAll(e.w)
 		older, newer := e.lists(0), e.lists(1)
 		undo := e.lose(newer.Snapshot.Index[0])
 		if _, losses := e.restore("first"); !losses.SkippedTime.Equal(newer.Snapshot.Time) ||
@@ -276,15 +277,15 @@ func TestBackupDamage_AnotherDateStandsInForTheIndexOrTheAccounts(t *testing.T) 
 			e.t.Errorf("with the accounts of another date, %v are wrong: %+v", wrong, losses)
 		}
 		b := e.w.StartBox("second", "", e.w.Net.AddMachine())
-		choice := openRestore(b, e.dir).WantText("The list of accounts in this backup is damaged. Accounts, passwords and settings will be as on")
+		choice := backupstest.OpenRestore(b, e.dir).WantText("The list of accounts in this backup is damaged. Accounts, passwords and settings will be as on")
 		choice.Submit("@rebuild.button", "login", "anna", "password", appliancetest.PasswordFor("anna"))
-		restartAfterRestore(e.w, b)
+		backupstest.RestartAfterRestore(e.w, b)
 		b.MustHaveFile("robin", "/note0", e.notes["/note0"])
 		b.MustWrite("robin", "/later", []byte("later"))
 		b.Destroy()
 
 		e.lose(older.Index.Circle[0])
-		found := newRestoration(e.t, e.dir, "").backup
+		found := backupstest.NewRestoration(e.t, e.dir, "").Backup
 		rest, err := extract.Open(e.t.Context(), found.Source, newer.Snapshot, filepath.Join(e.t.TempDir(), "state"))
 		must(e.t, err)
 		defer rest.Close()
@@ -296,11 +297,11 @@ func TestBackupDamage_AnotherDateStandsInForTheIndexOrTheAccounts(t *testing.T) 
 }
 
 func TestBackupDamage_RestoreRepairsTheOnlyCircleState(t *testing.T) {
-	withDatedCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		e := damageEnv{t: v.t, w: v.Env, dir: addBackupDirectory(v.t, boxes[0])}
+	appliancetest.WithDatedCircle(t, testFeatures, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		e := damageEnv{t: v.T, w: v.Env, dir: backupstest.AddDirectory(v.T, boxes[0])}
 		boxes[0].MustWrite("robin", "/note", []byte("note"))
-		mustRunBackup(e.t, boxes[0])
-		destroyAll(e.w)
+		backupstest.MustRun(e.t, boxes[0])
+		appliancetest.DestroyAll(e.w)
 		lost := e.replaceCircleState("robin")
 		e.lose(lost)
 		b, losses := e.restore("new")
@@ -309,7 +310,7 @@ func TestBackupDamage_RestoreRepairsTheOnlyCircleState(t *testing.T) {
 		}
 		b.Start()
 		b.WaitSettled()
-		files := testkit.Value(b.Space(e.t.Context(), mustAccountID(e.t, b, "robin"), "robin")) // the password is lost
+		files := testkit.Value(b.Space(e.t.Context(), appliancetest.MustAccountID(e.t, b, "robin"), "robin")) // the password is lost
 		if info, err := files.Stat(e.t.Context(), "/note"); err != nil || info.Size != 4 {
 			e.t.Errorf("the note has %d bytes: %v", info.Size, err)
 		}
@@ -320,7 +321,7 @@ func TestBackupDamage_RestoreRepairsTheOnlyCircleState(t *testing.T) {
 // is a piece of its own, and returns that piece.
 func (e damageEnv) replaceCircleState(login string) (piece chunk.Hash) {
 	ctx, lists := e.t.Context(), e.lists(0)
-	target := testkit.Value(store.Open(store.Config{Dir: e.dir.path}))
+	target := testkit.Value(store.Open(store.Config{Dir: e.dir.Path}))
 	defer target.Close()
 	w := testkit.Value(format.NewWriter(ctx, target, lists.Snapshot.Keys))
 	put := func(data []byte) chunk.Hash {
@@ -341,34 +342,34 @@ func (e damageEnv) replaceCircleState(login string) (piece chunk.Hash) {
 	lists.Index.Circle = format.Stream{put(hashes)}
 	lists.Snapshot.Sequence++
 	testkit.Value(w.Commit(lists.Snapshot, lists.Index))
-	must(e.t, os.Remove(testkit.Value(filepath.Glob(e.dir.path + "/snapshots/*"))[0]))
+	must(e.t, os.Remove(testkit.Value(filepath.Glob(e.dir.Path + "/snapshots/*"))[0]))
 	return piece
 }
 
 func TestBackupDamage_BadSectorCostsOneFileAndAnUnpluggedDiskNone(t *testing.T) {
-	files := map[string][]byte{"/a": randomBytes(1, 200_000), "/b": randomBytes(2, 400_000)}
-	withBackup(t, files, func(t *testing.T, _ *appliancetest.Env, dir backupDirectory) {
-		r := newRestoration(t, dir, t.TempDir())
-		must(t, r.prepare(r.backup.Newest(), asKeeper("anna")))
+	files := map[string][]byte{"/a": appliancetest.RandomBytes(1, 200_000), "/b": appliancetest.RandomBytes(2, 400_000)}
+	withBackup(t, files, func(t *testing.T, _ *appliancetest.Env, dir backupstest.Directory) {
+		r := backupstest.NewRestoration(t, dir, t.TempDir())
+		must(t, r.PrepareSnapshot(r.Backup.Newest(), backupstest.AsKeeper("anna")))
 		isOfB := func(name format.Name) bool {
-			object, _ := r.backup.Source.Get(t.Context(), name)
+			object, _ := r.Backup.Source.Get(t.Context(), name)
 			return len(object) > 400_000
 		}
 		var isUnplugged atomic.Bool
-		_, err := r.download(faultySource{r.backup.Source, func(name format.Name) error {
+		_, err := r.DownloadFrom(faultySource{r.Backup.Source, func(name format.Name) error {
 			if isOfB(name) && !isUnplugged.Swap(true) {
-				must(t, os.Rename(dir.path, dir.path+".unplugged"))
+				must(t, os.Rename(dir.Path, dir.Path+".unplugged"))
 			}
 			return map[bool]error{true: syscall.EIO}[isUnplugged.Load()]
 		}})
 		wantRefusalCode(t, err, "restore-source-gone")
-		must(t, os.Rename(dir.path+".unplugged", dir.path))
+		must(t, os.Rename(dir.Path+".unplugged", dir.Path))
 
-		failing := faultySource{r.backup.Source, func(name format.Name) error { return map[bool]error{true: syscall.EIO}[isOfB(name)] }}
-		if losses, err := r.download(failing); err != nil || !slices.Equal(losses.Paths, []string{"anna/b"}) {
+		failing := faultySource{r.Backup.Source, func(name format.Name) error { return map[bool]error{true: syscall.EIO}[isOfB(name)] }}
+		if losses, err := r.DownloadFrom(failing); err != nil || !slices.Equal(losses.Paths, []string{"anna/b"}) {
 			t.Errorf("with a bad sector: %+v, %v", losses, err)
 		}
-		if losses, err := r.download(format.Mirrors{failing, r.backup.Source}); err != nil || !losses.IsZero() {
+		if losses, err := r.DownloadFrom(format.Mirrors{failing, r.Backup.Source}); err != nil || !losses.IsZero() {
 			t.Errorf("with a second target: %+v, %v", losses, err)
 		}
 	})
@@ -376,14 +377,14 @@ func TestBackupDamage_BadSectorCostsOneFileAndAnUnpluggedDiskNone(t *testing.T) 
 
 func TestBackupDamage_FetchNamesLostFilesOrTakesThemFromAnotherTarget(t *testing.T) {
 	withDamageEnv(t, func(e damageEnv) {
-		second := damageEnv{t: e.t, dir: addBackupDirectory(e.t, e.mill)}
-		second.dir.code = e.dir.code
-		must(e.t, backupsOf(e.mill).Run(e.t.Context(), second.dir.path))
+		second := damageEnv{t: e.t, dir: backupstest.AddDirectory(e.t, e.mill)}
+		second.dir.Code = e.dir.Code
+		must(e.t, backupsOf(e.mill).Run(e.t.Context(), second.dir.Path))
 		day := time.Now()
 		fetch := func() (f backupapi.BackupFetch) {
 			e.mill.LoggedInBrowser("robin").PostForm("/backups/fetch", "day", day.Local().Format("2.1.2006"))
 			e.w.WaitUntil("the fetch ends", time.Minute, func() bool {
-				f = atSocket(e.t, e.mill, backupapi.GetBackupFetch, api.UserRequest{As: "robin"})
+				f = appliancetest.AtSocket(e.t, e.mill, backupapi.GetBackupFetch, api.UserRequest{As: "robin"})
 				return !f.IsRunning
 			})
 			return f
@@ -408,9 +409,9 @@ func TestBackupDamage_FetchNamesLostFilesOrTakesThemFromAnotherTarget(t *testing
 
 func TestBackupDamage_FetchSkipsTheBackupsMadeAfterTheRestore(t *testing.T) {
 	withDamageEnv(t, func(e damageEnv) {
-		other := addBackupDirectory(e.t, e.mill)
-		must(e.t, backupsOf(e.mill).Run(e.t.Context(), other.path))
-		destroyAll(e.w)
+		other := backupstest.AddDirectory(e.t, e.mill)
+		must(e.t, backupsOf(e.mill).Run(e.t.Context(), other.Path))
+		appliancetest.DestroyAll(e.w)
 		shared, lostNote := e.sharedPiece()
 		e.lose(shared)
 		time.Sleep(time.Minute)
@@ -418,14 +419,14 @@ func TestBackupDamage_FetchSkipsTheBackupsMadeAfterTheRestore(t *testing.T) {
 		b.Start()
 		b.WaitSettled()
 		time.Sleep(time.Minute)
-		testkit.Value(backupsOf(b).Add(e.t.Context(), backup.Target{Kind: backup.Directory, Path: other.path}))
+		testkit.Value(backupsOf(b).Add(e.t.Context(), backup.Target{Kind: backup.Directory, Path: other.Path}))
 		b.LoggedInBrowser("anna").Get("/backups").WantText("@backup.state.last").WantNo("@backup.state.never")
-		mustRunBackup(e.t, b)
+		backupstest.MustRun(e.t, b)
 		fetch := func(fields ...string) (f backupapi.BackupFetch) {
 			form := b.LoggedInBrowser("robin").Get("/backups/fetch").WantText("@fetch.before-restore")
 			form.Submit("@fetch.button", append(fields, "folder", lostNote)...)
 			e.w.WaitUntil("the fetch ends", time.Minute, func() bool {
-				f = atSocket(e.t, b, backupapi.GetBackupFetch, api.UserRequest{As: "robin"})
+				f = appliancetest.AtSocket(e.t, b, backupapi.GetBackupFetch, api.UserRequest{As: "robin"})
 				return !f.IsRunning
 			})
 			return f
@@ -439,12 +440,12 @@ func TestBackupDamage_FetchSkipsTheBackupsMadeAfterTheRestore(t *testing.T) {
 
 func TestBackupDamage_RestoredBoxChecksItsBackupAndAFetchRepairsTheOriginal(t *testing.T) {
 	withDamageEnv(t, func(e damageEnv) {
-		photo := randomBytes(200, 200_000)
+		photo := appliancetest.RandomBytes(200, 200_000)
 		e.mill.MustWrite("anna", "/photo", photo)
-		other := addBackupDirectory(e.t, e.mill)
-		mustRunBackup(e.t, e.mill)
-		destroyAll(e.w)
-		e.loseFileChunk(chunk.Sum(photo), e.dir.path)
+		other := backupstest.AddDirectory(e.t, e.mill)
+		backupstest.MustRun(e.t, e.mill)
+		appliancetest.DestroyAll(e.w)
+		e.loseFileChunk(chunk.Sum(photo), e.dir.Path)
 		time.Sleep(time.Minute)
 		b, _ := e.restore("new")
 		started := time.Now()
@@ -460,7 +461,7 @@ func TestBackupDamage_RestoredBoxChecksItsBackupAndAFetchRepairsTheOriginal(t *t
 		anna := b.LoggedInBrowser("anna")
 		anna.Get("/circle/log").WantNo("@diary.backup-removed")
 
-		testkit.Value(backupsOf(b).Add(e.t.Context(), backup.Target{Kind: backup.Directory, Path: other.path}))
+		testkit.Value(backupsOf(b).Add(e.t.Context(), backup.Target{Kind: backup.Directory, Path: other.Path}))
 		form := anna.Get("/").WantText("@rebuild.review.targets").Click("@rebuild.review.fetch.button")
 		form.WantText("@fetch.repairs").WantHTML(`name="before-restore" value="yes" checked`)
 		form.Submit("@fetch.button", "before-restore", "yes", "folder", "/photo")
@@ -472,11 +473,11 @@ func TestBackupDamage_RestoredBoxChecksItsBackupAndAFetchRepairsTheOriginal(t *t
 func TestBackupDamage_RestorePageUsesAFolderAndAPartner(t *testing.T) {
 	for _, newer := range []backup.Kind{backup.Directory, backup.Partner} {
 		withDamageEnv(t, func(e damageEnv) {
-			ben := startBoxWithCircle(e.w, "ben", "Far Away", "Coop", "ben", e.w.Net.AddMachine())
+			ben := appliancetest.StartBoxWithCircle(e.w, "ben", "Far Away", "Coop", "ben", e.w.Net.AddMachine())
 			pairAsPartners(e.t, e.w, e.mill, ben, false)
-			photo := randomBytes(200, 200_000)
+			photo := appliancetest.RandomBytes(200, 200_000)
 			e.mill.MustWrite("anna", "/photo", photo)
-			mustRunBackup(e.t, e.mill)
+			backupstest.MustRun(e.t, e.mill)
 			time.Sleep(time.Second)
 			e.writeNote(1, 101)
 			for _, target := range backupsOf(e.mill).Targets() {
@@ -485,21 +486,21 @@ func TestBackupDamage_RestorePageUsesAFolderAndAPartner(t *testing.T) {
 				}
 			}
 			e.mill.Destroy()
-			e.loseFileChunk(chunk.Sum(photo), map[backup.Kind]string{backup.Directory: e.dir.path, backup.Partner: ben.StateDir}[newer])
+			e.loseFileChunk(chunk.Sum(photo), map[backup.Kind]string{backup.Directory: e.dir.Path, backup.Partner: ben.StateDir}[newer])
 
 			b := e.w.StartBox("new", "", e.w.Net.AddMachine())
 			friend, visitor := ben.LoggedInBrowser("ben"), b.NewBrowser()
-			link := linkOnPage(friend.Get("/backups").Click("@backups.stored.last").Submit("@backups.help-restore"))
+			link := backupstest.LinkOnPage(friend.Get("/backups").Click("@backups.stored.last").Submit("@backups.help-restore"))
 			form := visitor.Get("/restore")
-			path := "/restore/" + form.Submit("@rebuild.continue", "folder", e.dir.path, "ticket", link, "backup-code", e.dir.code).Field("id")
+			path := "/restore/" + form.Submit("@rebuild.continue", "folder", e.dir.Path, "ticket", link, "backup-code", e.dir.Code).Field("id")
 			request := friend.WaitForText("/", "@backups.pairing.card").Click("@home.waiting.link")
-			confirmAs(friend, request.Submit("@waiting.yes"), "@admit.button")
-			waitForPartnerText(visitor, path, "@rebuild.login").Submit("@rebuild.button", "login", "anna", "password", appliancetest.PasswordFor("anna"))
-			restartAfterRestore(e.w, b)
+			backupstest.ConfirmAs(friend, request.Submit("@waiting.yes"), "@admit.button")
+			backupstest.WaitForPartnerText(visitor, path, "@rebuild.login").Submit("@rebuild.button", "login", "anna", "password", appliancetest.PasswordFor("anna"))
+			backupstest.RestartAfterRestore(e.w, b)
 			b.MustHaveFile("anna", "/photo", photo)
 			b.MustHaveFile("robin", "/note1", e.notes["/note1"])
 			time.Sleep(time.Minute)
-			mustRunBackup(e.t, b)
+			backupstest.MustRun(e.t, b)
 			for _, r := range backupsOf(b).Report(i18n.English()) {
 				if !r.RolledBackAt.IsZero() {
 					e.t.Errorf("with a newer %s: %s", newer, r.Description)

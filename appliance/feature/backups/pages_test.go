@@ -1,23 +1,23 @@
-package appliancetest_test
+//go:build !race || long
+
+package backups_test
 
 import (
-	"html"
 	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/backups/backupstest"
 	"redhen/appliance/feature/backups/usb/usbtest"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/board/removable"
 	"redhen/provision/bootconfig"
 	"redhen/provision/testtier"
-	"redhen/provision/testtier/testkit"
 )
 
 // withBackupPages runs fn with a box whose keeper Anna is logged in.
@@ -34,28 +34,10 @@ func withBackupPages(t *testing.T, disks *usbtest.Hardware, fn func(w *appliance
 	})
 }
 
-// confirmAs answers the page that asks for a password.
-func confirmAs(br *appliancetest.Browser, p pagetest.Response, button string) pagetest.Response {
-	br.T.Helper()
-	return p.Submit(button, "password", appliancetest.PasswordFor(br.Login))
-}
-
-func codeOnSheet(sheet pagetest.Response) string {
-	return strings.NewReplacer("<span>", "", "</span>", "").Replace(pagetest.Between(sheet.Body, `id="backup-code">`, "</p>"))
-}
-
-// saveBackupCode types the end of the code back, and returns the code.
-func saveBackupCode(sheet pagetest.Response) string {
-	code := codeOnSheet(sheet.WantText("@backups.code.keep", "@backups.code.keep.not"))
-	sheet.Submit("@lock.code.confirm", "group", " "+strings.ToUpper(code[strings.LastIndex(code, "-")+1:])).
-		WantText("@backups.code.confirmed").WantNo("@backups.code.pending.text")
-	return code
-}
-
 func TestBackupPages_FolderAndCode(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "<b>backup")
 	withBackupPages(t, nil, func(w *appliancetest.Env, mill *appliancetest.Box, anna *appliancetest.Browser) {
-		t, photo := w.T.(*testing.T), randomBytes(1, 100_000)
+		t, photo := w.T.(*testing.T), appliancetest.RandomBytes(1, 100_000)
 		mill.MustWrite("anna", "/hen.jpg", photo)
 		form := anna.Get("/circle").WantText("@backups.hint").Click("@backups.hint.link").WantText("@backups.none").WantNo("@backups.add.disk.text").Click("@backups.add.folder")
 		add := func(dir, password string) pagetest.Response {
@@ -69,7 +51,7 @@ func TestBackupPages_FolderAndCode(t *testing.T) {
 		sheet := add(dir, appliancetest.PasswordFor("anna")).WantText("@backups.folder.same-disk").WantHTML("&lt;b&gt;backup")
 		sheet.Submit("@lock.code.confirm", "group", "").WantText("@lock.code.group.wrong")
 		anna.Get("/backups").WantText("@backups.code.pending.text", "@backups.retention")
-		code := saveBackupCode(sheet)
+		code := backupstest.SaveBackupCode(sheet)
 		anna.Get(sheet.FinalPath).WantText("@backups.code.show.text")
 		anna.WaitForText("/backups", "@backup.state.checked")
 		anna.WaitForText("/circle", "@backup.state.checked").WantText("@backup.state.same-disk").WantNo("@backups.hint")
@@ -78,21 +60,21 @@ func TestBackupPages_FolderAndCode(t *testing.T) {
 		anna.Get("/backups").WantText("@backup.state.same-disk").Submit("@backups.check").WantText("@backups.check.done")
 		w.WaitUntil("the check has ended", time.Minute, func() bool { return !backupsOf(mill).Report(nil)[0].LastFullCheck.Before(pressed) })
 		anna.WaitForText("/backups", "@backups.check.passed")
-		backupDirectory{t, dir, code}.wantFiles(photo)
+		backupstest.Directory{t, dir, code}.WantFiles(photo)
 
-		old := confirmAs(anna, anna.Get("/backups").Click("@backups.code.show"), "@lock.continue")
-		replaced := confirmAs(anna, anna.Get("/backups").Click("@backups.code.new"), "@lock.continue")
-		if codeOnSheet(old) != code || codeOnSheet(replaced) == code {
-			t.Errorf("the code %s was shown again as %s, and replaced by %s", code, codeOnSheet(old), codeOnSheet(replaced))
+		old := backupstest.ConfirmAs(anna, anna.Get("/backups").Click("@backups.code.show"), "@lock.continue")
+		replaced := backupstest.ConfirmAs(anna, anna.Get("/backups").Click("@backups.code.new"), "@lock.continue")
+		if backupstest.CodeOnSheet(old) != code || backupstest.CodeOnSheet(replaced) == code {
+			t.Errorf("the code %s was shown again as %s, and replaced by %s", code, backupstest.CodeOnSheet(old), backupstest.CodeOnSheet(replaced))
 		}
 		anna.PostForm(old.FinalPath, "group", code).WantText("@backups.code.changed", "@backups.code.pending.text")
-		saveBackupCode(replaced)
+		backupstest.SaveBackupCode(replaced)
 
 		time.Sleep(time.Minute)
 		must(t, os.RemoveAll(dir))
 		anna.Get("/backups").Submit("@backups.run").WantText("@backups.run.done")
 		failed := anna.WaitForText("/backups", "@backup.error.missing")
-		confirmAs(anna, failed.Submit("@backups.remove").WantText("@backups.remove.text"), "@backups.remove").WantText("@backups.remove.done", "@backups.none")
+		backupstest.ConfirmAs(anna, failed.Submit("@backups.remove").WantText("@backups.remove.text"), "@backups.remove").WantText("@backups.remove.done", "@backups.none")
 	})
 }
 
@@ -109,7 +91,7 @@ func TestBackupPages_EraseDiskOnlyAfterAsking(t *testing.T) {
 		disks.PlugIn("Stick", removable.ExFAT, stick)
 		disks.PlugIn("Macintosh", "", mac)
 		use := anna.Get("/backups/disk").Click("Stick").WantText("@backups.disk.use.text")
-		saveBackupCode(use.Submit("@backups.disk.use.button", "password", password, "erase", "yes"))
+		backupstest.SaveBackupCode(use.Submit("@backups.disk.use.button", "password", password, "erase", "yes"))
 		anna.WaitForText("/backups", "@backup.state.checked").WantText("@backup.title.disk|name=Stick")
 
 		erase := anna.Get("/backups/disk").WantText("@backups.disk.in-use").Click("Macintosh").WantText("@backups.disk.lost.unknown|name=Macintosh")
@@ -128,29 +110,19 @@ func TestBackupPages_EraseDiskOnlyAfterAsking(t *testing.T) {
 	})
 }
 
-func linkOnPage(p pagetest.Response) string {
-	return html.UnescapeString(p.Find("textbox", "@ticket.line").Text())
-}
-
-// waitForSheet reloads the page of an approved pairing until it leads to the backup code.
-func waitForSheet(p pagetest.Response) pagetest.Response {
-	testkit.Poll(2*time.Minute, time.Second, func() bool { p = p.Click("@skip"); return p.HasText("@backups.code.keep") })
-	return p
-}
-
 func TestBackupPages_TwoCirclesSwapBackups(t *testing.T) {
 	testtier.LongOnly(t)
 	withBackupPages(t, nil, func(w *appliancetest.Env, mill *appliancetest.Box, anna *appliancetest.Browser) {
 		oak, blank := w.StartBox("oak", "Oak Lane", w.Net.AddMachine()), w.StartBox("new", "New Lane", w.Net.AddMachine())
 		oak.CreateCircle("Barn", "ben")
 		ben := oak.LoggedInBrowser("ben")
-		mill.MustWrite("anna", "/hen.jpg", randomBytes(1, 100_000))
+		mill.MustWrite("anna", "/hen.jpg", appliancetest.RandomBytes(1, 100_000))
 
 		offer := ben.Get("/invite/box").WantText("@backups.question.circle.text").Click("@backups.question.partner")
 		offer.Submit("@backups.invite.button", "quota", "lots").WantText("@input.not-number")
 		offer.Submit("@backups.invite.button", "quota", "900 PB").WantStatus(http.StatusUnprocessableEntity)
 		invitation := offer.Submit("@backups.invite.button", "quota", "0,5\u00a0GB", "mutual", "yes").WantText("@waiting.none")
-		link := linkOnPage(invitation)
+		link := backupstest.LinkOnPage(invitation)
 
 		// Each kind of link ends up at its own page, wherever it is opened or pasted.
 		mill.NewBrowser().Get("/b").WantText("@backups.link.visitor")
@@ -170,9 +142,9 @@ func TestBackupPages_TwoCirclesSwapBackups(t *testing.T) {
 		}
 		atAnna.Submit("@waiting.yes", "quota", "much").WantText("@input.not-number")
 		atAnna.Submit("@waiting.yes", "quota", "200 MB").Submit("@admit.button", "password", appliancetest.PasswordFor("ben")).WantStatus(http.StatusUnprocessableEntity)
-		atAnna = confirmAs(anna, atAnna.Submit("@waiting.yes", "quota", "200 MB"), "@admit.button").WantText("@backups.pairing.approved")
-		atBen = confirmAs(ben, atBen.Submit("@waiting.yes"), "@admit.button")
-		if saveBackupCode(waitForSheet(atAnna)) == saveBackupCode(waitForSheet(atBen)) {
+		atAnna = backupstest.ConfirmAs(anna, atAnna.Submit("@waiting.yes", "quota", "200 MB"), "@admit.button").WantText("@backups.pairing.approved")
+		atBen = backupstest.ConfirmAs(ben, atBen.Submit("@waiting.yes"), "@admit.button")
+		if backupstest.SaveBackupCode(backupstest.WaitForSheet(atAnna)) == backupstest.SaveBackupCode(backupstest.WaitForSheet(atBen)) {
 			w.T.Error("both circles have the same code")
 		}
 		anna.Get(pairingPath).WantNo("@backups.code.keep")
@@ -186,12 +158,12 @@ func TestBackupPages_TwoCirclesSwapBackups(t *testing.T) {
 		stored.Submit("@box.button", "quota", "2", "keep", "yes").WantText("@need.password")
 		stored = stored.Submit("@box.button", "quota", "0.7", "keep", "yes", "password", appliancetest.PasswordFor("ben")).
 			WantText("@backups.stored.usage|total=700 MB").WantHTML(`value="yes" checked`)
-		restoreLink := linkOnPage(stored.Submit("@backups.help-restore").WantText("@backups.pairing.send.restore"))
+		restoreLink := backupstest.LinkOnPage(stored.Submit("@backups.help-restore").WantText("@backups.pairing.send.restore"))
 		if p := blank.NewBrowser().PostForm("/join", "ticket", restoreLink); p.FinalPath != "/restore/ticket" {
 			w.T.Errorf("a link to restore leads to %v", p)
 		}
 
-		confirmAs(ben, stored.Submit("@backups.stop").WantText("@backups.stop.text"), "@backups.stop.button").WantText("@backups.stop.done").WantNo("@backups.stored.usage")
+		backupstest.ConfirmAs(ben, stored.Submit("@backups.stop").WantText("@backups.stop.text"), "@backups.stop.button").WantText("@backups.stop.done").WantNo("@backups.stored.usage")
 		anna.Get("/backups").Submit("@backups.run")
 		anna.WaitForText("/backups", "@backup-partner.stopped")
 	})

@@ -1,13 +1,12 @@
 //go:build long
 
-package appliancetest_test
+package backups_test
 
 import (
 	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -17,6 +16,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/backups/backupstest"
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/feature/backups/partner"
 	"redhen/appliance/health/status"
@@ -46,11 +46,6 @@ func pairAsPartners(t *testing.T, w *appliancetest.Env, joiner, inviter *applian
 	waitForPartnerStage(w, inviter, id, partner.StageDone)
 }
 
-func partnerRemote(t *testing.T, b *appliancetest.Box) (r partner.Remote) {
-	must(t, json.Unmarshal(backupsOf(b).Targets()[0].Partner, &r))
-	return r
-}
-
 func TestBackupPartner_CirclesBehindNATSwapWhatTheyCannotRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
@@ -62,13 +57,13 @@ func TestBackupPartner_CirclesBehindNATSwapWhatTheyCannotRead(t *testing.T) {
 		text := bytes.Repeat([]byte("a planted diary "), 5000)
 		oak.MustWrite("ada", "/planted-name.txt", text)
 		pairAsPartners(t, w, oak, mill, true)
-		mustRunBackup(t, mill)
+		backupstest.MustRun(t, mill)
 
 		ra.ChangeWANAddr()
 		rb.ChangeWANAddr()
 		mill.Crash()
 		mill.Start()
-		if b := mustRunBackup(t, oak); b.Name != "The person bert" || b.LastCheck.IsZero() || b.ErrorCode != "" {
+		if b := backupstest.MustRun(t, oak); b.Name != "The person bert" || b.LastCheck.IsZero() || b.ErrorCode != "" {
 			t.Errorf("the backup is %+v", b)
 		}
 		if stored := partnersOf(mill).Stored(); stored[0].Name != "The person ada" || stored[0].Usage.Snapshots != 1 || stored[0].Usage.Bytes < int64(len(text)) {
@@ -117,13 +112,13 @@ func TestBackupPartner_CirclesBehindNATSwapWhatTheyCannotRead(t *testing.T) {
 }
 
 func TestBackupPartner_GetsNoCircleProtocolAndOutlastsATheft(t *testing.T) {
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
 		ben := c.StartBox("ben", "Far Away", c.Net.AddMachine())
 		ben.CreateCircle("Coop", "ben")
-		pairAsPartners(t, c.Env, c.oak, ben, false)
-		c.WaitUntil("mill knows the target", time.Minute, func() bool { return len(backupsOf(c.mill).Targets()) == 1 })
-		mustRunBackup(t, c.mill)
-		stolen := partnerRemote(t, c.mill)
+		pairAsPartners(t, c.Env, c.Oak, ben, false)
+		c.WaitUntil("mill knows the target", time.Minute, func() bool { return len(backupsOf(c.Mill).Targets()) == 1 })
+		backupstest.MustRun(t, c.Mill)
+		stolen := backupstest.PartnerRemote(t, c.Mill)
 
 		thief := p2ptest.StartBox(t, c.Net.AddMachine(), p2p.Config{Key: testkit.Value(ident.KeyFromSeed(stolen.Seed))})
 		thief.AddAddrHints(ben.ID(), ben.Host().Addrs()...)
@@ -131,27 +126,27 @@ func TestBackupPartner_GetsNoCircleProtocolAndOutlastsATheft(t *testing.T) {
 		must(t, thief.SetMembers([]p2p.Member{{Box: ben.ID()}, {Box: stolen.Store.Box}}))
 		thief.WaitFor(t, "a link to the storing host", time.Minute, func() bool { return thief.Supports(stolen.Store.Box, "/redhen/backup/1") })
 		for _, protocol := range ben.Host().Protocols() {
-			isForLinks := slices.Contains(append(libp2pProtocols(), "/redhen/beat/1", "/redhen/book/1", "/redhen/call/1", "/redhen/address/1", "/redhen/marker/1"), protocol)
+			isForLinks := slices.Contains(append(appliancetest.Libp2pProtocols(), "/redhen/beat/1", "/redhen/book/1", "/redhen/call/1", "/redhen/address/1", "/redhen/marker/1"), protocol)
 			if thief.Supports(ben.ID(), protocol) || !isForLinks && thief.Supports(stolen.Store.Box, protocol) {
 				t.Errorf("a partner may use %s", protocol)
 			}
 		}
 
-		c.hill.Destroy()
-		for _, keeper := range []string{c.oak.KeeperLogin, c.mill.KeeperLogin} {
-			testkit.Value(c.mill.Circle().DeclareStolen(t.Context(), "hill", "", keeper, appliancetest.PasswordFor(keeper)))
+		c.Hill.Destroy()
+		for _, keeper := range []string{c.Oak.KeeperLogin, c.Mill.KeeperLogin} {
+			testkit.Value(c.Mill.Circle().DeclareStolen(t.Context(), "hill", "", keeper, appliancetest.PasswordFor(keeper)))
 		}
-		c.WaitUntil("the backup code is replaced", 30*time.Minute, func() bool { return backupsOf(c.mill).CodeState() == status.BackupCodeReplaced })
-		mustRunBackup(t, c.mill)
-		next := partnerRemote(t, c.mill)
+		c.WaitUntil("the backup code is replaced", 30*time.Minute, func() bool { return backupsOf(c.Mill).CodeState() == status.BackupCodeReplaced })
+		backupstest.MustRun(t, c.Mill)
+		next := backupstest.PartnerRemote(t, c.Mill)
 		// Each time the thief dials again, it counts as connected on its side until the refusal arrives.
 		thief.WaitFor(t, "the end of the thief's link", 10*time.Second, func() bool { return !thief.IsConnected(stolen.Store.Box) })
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 		defer cancel()
-		if _, err := partnersOf(c.mill).Dial(ctx, "Ben", stolen); err == nil || bytes.Equal(next.Seed, stolen.Seed) {
+		if _, err := partnersOf(c.Mill).Dial(ctx, "Ben", stolen); err == nil || bytes.Equal(next.Seed, stolen.Seed) {
 			t.Fatal("the thief's key still works")
 		}
-		if mustRunBackup(t, c.oak); !bytes.Equal(partnerRemote(t, c.oak).Seed, next.Seed) {
+		if backupstest.MustRun(t, c.Oak); !bytes.Equal(backupstest.PartnerRemote(t, c.Oak).Seed, next.Seed) {
 			t.Error("the key is replaced again without a reason")
 		}
 	})
@@ -171,7 +166,7 @@ func TestBackupPartner_GiftPairsOnceItHasACircle(t *testing.T) {
 		gift.Start()
 		gift.CreateCircle("Coop", "gil")
 		waitForPartnerStage(w, giver, offer.ID(), partner.StageDone)
-		if b := mustRunBackup(t, giver); b.Name != "Gil" || partnersOf(gift).Stored()[0].Usage.Snapshots != 1 || len(partnersOf(giver).Stored()) > 0 {
+		if b := backupstest.MustRun(t, giver); b.Name != "Gil" || partnersOf(gift).Stored()[0].Usage.Snapshots != 1 || len(partnersOf(giver).Stored()) > 0 {
 			t.Errorf("the giver has %+v, and the gift stores %+v", b, partnersOf(gift).Stored())
 		}
 	})

@@ -1,6 +1,6 @@
 //go:build long
 
-package appliancetest_test
+package backups_test
 
 import (
 	"os"
@@ -11,8 +11,8 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/core"
+	"redhen/appliance/feature/backups/backupstest"
 	"redhen/appliance/feature/backups/rebuild"
-	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/status"
 	"redhen/provision/bootconfig"
 	"redhen/provision/p2p/p2ptest"
@@ -20,26 +20,9 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// openRestore follows the first page of a blank box to the page that starts the restore of dir.
-func openRestore(b *appliancetest.Box, dir backupDirectory) pagetest.Response {
-	form := b.NewBrowser().Get("/").Click("@rebuild.title")
-	return form.Submit("@rebuild.continue", "folder", dir.path, "backup-code", dir.code)
-}
-
-// restartAfterRestore waits for the download, and restarts the box as its supervisor would.
-func restartAfterRestore(w *appliancetest.Env, b *appliancetest.Box) {
-	w.WaitUntil("the download ends", time.Minute, func() bool {
-		_, err := os.Stat(filepath.Join(b.StateDir, statedir.RestoreDir, "ready"))
-		return err == nil
-	})
-	b.Stop()
-	b.Start()
-	b.WaitSettled()
-}
-
 // withBackupOfTwoHomes runs fn after Anna's box has made a backup and burnt. Both homes are behind
 // routers without UPnP, and so is the blank box.
-func withBackupOfTwoHomes(t *testing.T, fn func(t *testing.T, w *appliancetest.Env, dir backupDirectory, oak, blank *appliancetest.Box)) {
+func withBackupOfTwoHomes(t *testing.T, fn func(t *testing.T, w *appliancetest.Env, dir backupstest.Directory, oak, blank *appliancetest.Box)) {
 	withBackupOfTwoHomesAfter(t, func(*testing.T, *appliancetest.Box) {}, fn)
 }
 
@@ -47,20 +30,20 @@ func withBackupOfTwoHomes(t *testing.T, fn func(t *testing.T, w *appliancetest.E
 func withBackupOfTwoHomesAfter(
 	t *testing.T,
 	prepare func(t *testing.T, mill *appliancetest.Box),
-	fn func(t *testing.T, w *appliancetest.Env, dir backupDirectory, oak, blank *appliancetest.Box),
+	fn func(t *testing.T, w *appliancetest.Env, dir backupstest.Directory, oak, blank *appliancetest.Box),
 ) {
-	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
+	appliancetest.WithWebEnv(t, testFeatures, func(t *testing.T, w *appliancetest.Env) {
 		w.Net.StartPublicDHT(t, 12)
 		w.Net.StartMainlineDHT(t, 100, 30)
 		newHome := func() *p2ptest.Machine { return w.Net.AddRouter(p2ptest.PortRestricted).AddMachine() }
-		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", newHome())
+		mill := appliancetest.StartBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", newHome())
 		oak := w.StartBox("oak", "Oak Street", newHome())
 		oak.Join(mill, "bela")
 		mill.MustWrite("anna", "/photo", []byte("photo"))
 		w.WaitForReplication(2, 5*time.Minute)
 		prepare(t, mill)
-		dir := addBackupDirectory(t, mill)
-		mustRunBackup(t, mill)
+		dir := backupstest.AddDirectory(t, mill)
+		backupstest.MustRun(t, mill)
 		sheet := mill.LoggedInBrowser("anna").PostWithPassword("/backups/code", "anna")
 		sheet.WantText("@backups.code.ask.houses|houses=Mill Lane (The person anna) and Oak Street (The person bela)", "@backups.code.ask.text")
 		mill.Destroy()
@@ -70,8 +53,8 @@ func withBackupOfTwoHomesAfter(
 }
 
 func TestRestore_OffersToRejoinWhileAnotherBoxIsOnline(t *testing.T) {
-	withBackupOfTwoHomes(t, func(t *testing.T, w *appliancetest.Env, dir backupDirectory, oak, blank *appliancetest.Box) {
-		offer := openRestore(blank, dir).Submit("@rebuild.button", "login", "anna", "password", appliancetest.PasswordFor("anna"))
+	withBackupOfTwoHomes(t, func(t *testing.T, w *appliancetest.Env, dir backupstest.Directory, oak, blank *appliancetest.Box) {
+		offer := backupstest.OpenRestore(blank, dir).Submit("@rebuild.button", "login", "anna", "password", appliancetest.PasswordFor("anna"))
 		offer.WantText("@rebuild.error.box-online", "@rebuild.online.text|houses=Oak Street (The person bela)")
 		if _, err := os.Stat(filepath.Join(blank.StateDir, statedir.RestoreDir)); err == nil {
 			t.Error("the restore has begun")
@@ -80,7 +63,7 @@ func TestRestore_OffersToRejoinWhileAnotherBoxIsOnline(t *testing.T) {
 			t.Error("the probe has left a connection")
 		}
 
-		takeOverFromFirstPage(t, oak, "Mill Lane")
+		appliancetest.TakeOverFromFirstPage(t, oak, "Mill Lane")
 		offer.Click("@hello.replace").Submit("@replace.button", "ticket", oak.CreateTicket(), "house", "Mill Lane", "login", "anna", "password", appliancetest.PasswordFor("anna"))
 		w.WaitUntil("the new box asks to join", 5*time.Minute, func() bool { return len(oak.Circle().Inviter().PendingJoins()) > 0 })
 		must(t, oak.Circle().Inviter().Approve(t.Context(), blank.ID()))
@@ -89,8 +72,8 @@ func TestRestore_OffersToRejoinWhileAnotherBoxIsOnline(t *testing.T) {
 }
 
 func TestRestore_CanIgnoreStolenBoxThatIsOnline(t *testing.T) {
-	withBackupOfTwoHomes(t, func(t *testing.T, w *appliancetest.Env, dir backupDirectory, oak, blank *appliancetest.Box) {
-		path := openRestore(blank, dir).FinalPath
+	withBackupOfTwoHomes(t, func(t *testing.T, w *appliancetest.Env, dir backupstest.Directory, oak, blank *appliancetest.Box) {
+		path := backupstest.OpenRestore(blank, dir).FinalPath
 		offer := blank.NewBrowser().WaitForText(path, "@rebuild.anyway.text")
 		offer.Submit("@rebuild.button", "login", "anna", "password", appliancetest.PasswordFor("anna"), "stolen-"+string(oak.ID()), "yes").WantText("@rebuild.progress.text")
 	})
@@ -101,22 +84,22 @@ func TestRestore_AsksNoDirectoryThatTheCircleHasTurnedOff(t *testing.T) {
 	turnOff := func(t *testing.T, mill *appliancetest.Box) {
 		must(t, mill.Core().Peers().ChangeDirectorySettings(bootconfig.Directories{IPFS: bootconfig.SwitchOff}))
 	}
-	withBackupOfTwoHomesAfter(t, turnOff, func(t *testing.T, w *appliancetest.Env, dir backupDirectory, _, blank *appliancetest.Box) {
-		choice := openRestore(blank, dir)
+	withBackupOfTwoHomesAfter(t, turnOff, func(t *testing.T, w *appliancetest.Env, dir backupstest.Directory, _, blank *appliancetest.Box) {
+		choice := backupstest.OpenRestore(blank, dir)
 		choice.Submit("@rebuild.button", "login", "anna", "password", appliancetest.PasswordFor("anna")).WantText("@rebuild.progress.text")
 	})
 }
 
 func TestRestore_NamesOtherHousesAndGoesAheadIfNoneAnswers(t *testing.T) {
-	withBackupOfTwoHomes(t, func(t *testing.T, w *appliancetest.Env, dir backupDirectory, oak, blank *appliancetest.Box) {
+	withBackupOfTwoHomes(t, func(t *testing.T, w *appliancetest.Env, dir backupstest.Directory, oak, blank *appliancetest.Box) {
 		oak.Destroy() // its addresses stay in the directory
-		choice := openRestore(blank, dir).WantText("@rebuild.ask.text|houses=Mill Lane (The person anna) and Oak Street (The person bela)", "@rebuild.searching")
+		choice := backupstest.OpenRestore(blank, dir).WantText("@rebuild.ask.text|houses=Mill Lane (The person anna) and Oak Street (The person bela)", "@rebuild.searching")
 		start := time.Now()
 		choice.Submit("@rebuild.button", "login", "anna", "password", appliancetest.PasswordFor("anna")).WantText("@rebuild.progress.text")
 		if took := time.Since(start); took > time.Minute {
 			t.Errorf("the restore began after %v", took)
 		}
-		restartAfterRestore(w, blank)
+		backupstest.RestartAfterRestore(w, blank)
 		blank.MustHaveFile("anna", "/photo", []byte("photo"))
 		if state := backupsOf(blank).CodeState(); state != status.BackupCodeSaved {
 			t.Errorf("the code that has just been entered is %q", state)
@@ -126,16 +109,16 @@ func TestRestore_NamesOtherHousesAndGoesAheadIfNoneAnswers(t *testing.T) {
 
 // Each synctest bubble starts its clock at the same time, as each new box does without a time server.
 func TestRestore_DatesNothingBeforeBackup(t *testing.T) {
-	dir := backupDirectory{path: filepath.Join(t.TempDir(), "backup")}
+	dir := backupstest.Directory{Path: filepath.Join(t.TempDir(), "backup")}
 	var backupTime time.Time
-	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
+	appliancetest.WithWebEnv(t, testFeatures, func(t *testing.T, w *appliancetest.Env) {
 		time.Sleep(100 * 24 * time.Hour)
-		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
-		made := addBackupDirectory(t, mill)
-		mustRunBackup(t, mill)
-		backupTime = made.wantFiles().Time
-		dir.code = made.code
-		must(t, os.CopyFS(dir.path, os.DirFS(made.path)))
+		mill := appliancetest.StartBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
+		made := backupstest.AddDirectory(t, mill)
+		backupstest.MustRun(t, mill)
+		backupTime = made.WantFiles().Time
+		dir.Code = made.Code
+		must(t, os.CopyFS(dir.Path, os.DirFS(made.Path)))
 	})
 	synctest.Test(t, func(t *testing.T) {
 		w := newSimulation(t, appliancetest.Config{EnableWebUI: true, ModifyConfig: func(b *appliancetest.Box, cfg *core.Config) {
@@ -147,21 +130,21 @@ func TestRestore_DatesNothingBeforeBackup(t *testing.T) {
 			}
 		}})
 		debian := w.StartBox("debian", "", w.Net.AddMachine())
-		refused := openRestore(debian, dir).WantText("@rebuild.clock").Submit("@rebuild.button", "login", "anna", "password", appliancetest.PasswordFor("anna"))
+		refused := backupstest.OpenRestore(debian, dir).WantText("@rebuild.clock").Submit("@rebuild.button", "login", "anna", "password", appliancetest.PasswordFor("anna"))
 		refused.WantText("@rebuild.error.slow-clock")
 		refused.Submit("@rebuild.button", "password", appliancetest.PasswordFor("anna"), "clock-is-right", "yes").WantText("@rebuild.progress.text")
 		debian.Destroy()
 
 		b := w.StartBox("image", "", w.Net.AddMachine())
-		openRestore(b, dir).WantNo("@rebuild.clock").Submit("@rebuild.button", "login", "anna", "password", appliancetest.PasswordFor("anna"))
-		restartAfterRestore(w, b)
+		backupstest.OpenRestore(b, dir).WantNo("@rebuild.clock").Submit("@rebuild.button", "login", "anna", "password", appliancetest.PasswordFor("anna"))
+		backupstest.RestartAfterRestore(w, b)
 		if ahead := time.Since(backupTime); ahead < 0 || ahead > time.Minute {
 			t.Errorf("the clock is %v ahead of the backup", ahead)
 		}
 		if restoredAt := (rebuild.Records{Vault: b.Core().Gateway.Vault}).Get().RestoredAt; restoredAt.Before(backupTime) {
 			t.Errorf("the restore is dated %v", restoredAt)
 		}
-		events := readCircleState(t, b, func(v circlestate.View) []circlestate.Event { return v.Events(100) })
+		events := appliancetest.ReadCircleState(t, b, func(v circlestate.View) []circlestate.Event { return v.Events(100) })
 		for _, e := range events {
 			if e.ProposerBox == b.ID() && e.Time < backupTime.UnixMilli() {
 				t.Errorf("the event %s is dated %v", e.Type, time.UnixMilli(e.Time))

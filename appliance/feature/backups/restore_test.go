@@ -1,10 +1,9 @@
 //go:build long
 
-package appliancetest_test
+package backups_test
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -18,11 +17,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redhen/appliance/account"
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/circle"
 	"redhen/appliance/core"
 	"redhen/appliance/feature/backups/backup"
+	"redhen/appliance/feature/backups/backupstest"
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/feature/backups/rebuild"
 	"redhen/appliance/feature/backups/usb/usbtest"
@@ -41,66 +40,8 @@ import (
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
-	"redhen/raftnode/fsm/datakind"
 	"redhen/raftnode/fsm/placement"
 )
-
-// restoration restores a backup onto a stopped box, as "redhen backup restore" does.
-type restoration struct {
-	*testing.T
-	rebuild.Box
-	backup *rebuild.Backup
-}
-
-func newRestoration(t *testing.T, from backupDirectory, stateDir string) *restoration {
-	code, err := format.ParseCode(from.code)
-	must(t, err)
-	b, err := rebuild.OpenDir(t.Context(), filepath.Dir(from.path), code)
-	must(t, err)
-	key, err := ident.NewKey(nil)
-	must(t, err)
-	return &restoration{t, rebuild.Box{
-		StateDir: stateDir, Key: key, Hasher: account.NewHasher(account.HashCost{Passes: 1, MemoryKiB: 8}), Fscrypt: fscrypttest.Fake{},
-		FreeSpace: func() (int64, error) { return 1 << 40, nil },
-	}, b}
-}
-
-func asKeeper(login string) rebuild.Request {
-	return rebuild.Request{Keeper: appliancetest.UserFor(login)}
-}
-
-func (r *restoration) prepare(s format.Snapshot, request rebuild.Request) error {
-	c, err := r.backup.ReadCircle(r.Context(), s)
-	if err != nil {
-		return err
-	}
-	return r.Prepare(r.Context(), c, request)
-}
-
-func (r *restoration) download(source format.Source) (rebuild.Losses, error) {
-	return r.Download(r.Context(), source, func(int) {})
-}
-
-// restoreOntoNewBox restores the newest backup, and starts the box, which finishes the restore.
-func restoreOntoNewBox(t *testing.T, w *appliancetest.Env, name string, from backupDirectory, request rebuild.Request) *appliancetest.Box {
-	t.Helper()
-	b := w.AddStoppedBox(name, "", w.Net.AddMachine())
-	r := newRestoration(t, from, b.StateDir)
-	must(t, r.prepare(r.backup.Newest(), request))
-	if losses, err := r.download(r.backup.Source); err != nil || losses.Count > 0 {
-		t.Fatalf("restore: %+v, %v", losses, err)
-	}
-	b.KeeperLogin = request.Keeper.LoginName
-	b.Start()
-	b.WaitSettled()
-	return b
-}
-
-func destroyAll(w *appliancetest.Env) {
-	for _, b := range w.Boxes() {
-		b.Destroy()
-	}
-}
 
 func wantRefusalCode(t *testing.T, err error, code string) {
 	t.Helper()
@@ -109,60 +50,29 @@ func wantRefusalCode(t *testing.T, err error, code string) {
 	}
 }
 
-func TestKinds_Restore(t *testing.T) {
-	withDatedCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, sam := v.t, newSampleOwner(v.t, boxes[0], "sam").createSamples()
-		sam.recordStates()
-		dir := addBackupDirectory(t, boxes[0])
-		must(t, backupsOf(boxes[0]).Run(t.Context(), dir.path))
-		destroyAll(v.Env)
-		restored := restoreOntoNewBox(t, v.Env, "new", dir, asKeeper("anna"))
-		sam.settle(restored)
-		for _, k := range datakind.All() {
-			// A login link ends with the box that has issued it, and the secret is encrypted for the new box.
-			sam.want(restored, k, cmp.Or(map[*datakind.Kind]datakind.Effect{datakind.LoginLinks: datakind.Ended, datakind.CircleSecret: datakind.Replaced}[k], datakind.Kept))
-		}
-		if targets := backupsOf(restored).Targets(); len(targets) != 1 || targets[0].Path != dir.path || targets[0].Box != restored.ID() {
-			t.Errorf("the targets are %+v; want only the source of the restore", targets)
-		}
-		anna := restored.LoggedInBrowser("anna")
-		anna.Get("/circle/lost").WantText("Mill Lane").WantNo(pagetest.Verbatim("Backup "))
-		anna.Get("/circle/log").WantNo(pagetest.Verbatim("Backup " + restoreKeyOf(t, restored).ID.Short()))
-	})
-}
-
-func restoreKeyOf(t *testing.T, b *appliancetest.Box) roster.Box {
-	all := b.Circle().Roster().AllBoxes()
-	i := slices.IndexFunc(all, roster.Box.IsRestoreKey)
-	if i < 0 {
-		t.Fatal("the roster has no restore key")
-	}
-	return all[i]
-}
-
 // The box that makes the backup has no copy of at least one of the four keepers' spaces.
 func TestRestore_FourBoxesByHeirThenAgainByKeeper(t *testing.T) {
-	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
-		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
-		files := map[string][]byte{"anna": randomBytes(1, 2<<20+5)}
+	appliancetest.WithWebEnv(t, testFeatures, func(t *testing.T, w *appliancetest.Env) {
+		mill := appliancetest.StartBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
+		files := map[string][]byte{"anna": appliancetest.RandomBytes(1, 2<<20+5)}
 		for i, keeper := range []string{"bela", "cleo", "dora"} {
 			w.StartBox("box"+keeper, keeper+" house", w.Net.AddMachine()).Join(mill, keeper)
-			files[keeper] = randomBytes(byte(i+2), 30_000)
+			files[keeper] = appliancetest.RandomBytes(byte(i+2), 30_000)
 		}
 		w.WaitSettled()
 		for _, b := range w.Boxes() {
 			b.MustWrite(b.KeeperLogin, "/file", files[b.KeeperLogin])
 		}
 		w.WaitSettled()
-		dir := addBackupDirectory(t, mill)
-		mustRunBackup(t, mill)
+		dir := backupstest.AddDirectory(t, mill)
+		backupstest.MustRun(t, mill)
 		stolen := w.Boxes()[1].ID()
-		destroyAll(w)
+		appliancetest.DestroyAll(w)
 
 		request := rebuild.Request{Keeper: appliancetest.UserFor("heir"), IsHeir: true, Stolen: []string{"Bela House"}}
 		request.Place.HouseName = " New Street "
-		first := restoreOntoNewBox(t, w, "first", dir, request)
-		files["heir"] = oneChunkFile()
+		first := backupstest.RestoreOntoNewBox(t, w, "first", dir, request)
+		files["heir"] = appliancetest.OneChunkFile()
 		first.MustWrite("heir", "/file", files["heir"])
 		if box, _ := first.Circle().Roster().Box(stolen); box.Status != roster.StatusStolen || first.BoxInfo().HouseName != "New Street" {
 			t.Errorf("the stolen box is %s, and the house is %q", box.Status, first.BoxInfo().HouseName)
@@ -176,13 +86,13 @@ func TestRestore_FourBoxesByHeirThenAgainByKeeper(t *testing.T) {
 			friend.MustHaveFile(login, "/file", want)
 		}
 		w.WaitUntil("the theft replaces the backup code", 10*time.Minute, func() bool { return backupsOf(first).CodeState() == status.BackupCodeReplaced })
-		mustRunBackup(t, first)
+		backupstest.MustRun(t, first)
 		code, err := backupsOf(first).Code("")
 		must(t, err)
-		destroyAll(w)
+		appliancetest.DestroyAll(w)
 
-		dir.code = code.String()
-		second := restoreOntoNewBox(t, w, "second", dir, rebuild.Request{Keeper: appliancetest.UserFor("finn")})
+		dir.Code = code.String()
+		second := backupstest.RestoreOntoNewBox(t, w, "second", dir, rebuild.Request{Keeper: appliancetest.UserFor("finn")})
 		for login, want := range files {
 			second.MustHaveFile(login, "/file", want)
 		}
@@ -193,35 +103,35 @@ func TestRestore_FourBoxesByHeirThenAgainByKeeper(t *testing.T) {
 }
 
 func TestRestore_EarlierDateKeepsNewestCodeAndWarnsSyncClients(t *testing.T) {
-	withDatedCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, mill := v.t, boxes[0]
-		space := readCircleState(t, mill, func(v circlestate.View) ident.ShardID { a, _ := v.AccountByName("robin"); return a.PersonalSpace })
+	appliancetest.WithDatedCircle(t, testFeatures, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, mill := v.T, boxes[0]
+		space := appliancetest.ReadCircleState(t, mill, func(v circlestate.View) ident.ShardID { a, _ := v.AccountByName("robin"); return a.PersonalSpace })
 		tokenAfter := func(path string) raftnode.ReadToken {
 			mill.MustWrite("robin", path, []byte(path))
 			token, err := mill.RaftNode().Space(space).ReadToken(t.Context())
 			must(t, err)
 			return token
 		}
-		mill.MustWrite("robin", "/repaired", bytes.Repeat(oneChunkFile(), 15))
-		kept, dir := tokenAfter("/old"), addBackupDirectory(t, mill)
-		mustRunBackup(t, mill)
-		large := slices.DeleteFunc(testkit.Value(filepath.Glob(dir.path+"/objects/*/*")), func(file string) bool { return testkit.Value(os.Stat(file)).Size() < 250_000 })
+		mill.MustWrite("robin", "/repaired", bytes.Repeat(appliancetest.OneChunkFile(), 15))
+		kept, dir := tokenAfter("/old"), backupstest.AddDirectory(t, mill)
+		backupstest.MustRun(t, mill)
+		large := slices.DeleteFunc(testkit.Value(filepath.Glob(dir.Path+"/objects/*/*")), func(file string) bool { return testkit.Value(os.Stat(file)).Size() < 250_000 })
 		must(t, os.Remove(large[0])) // the next run replaces it with the new code's key
-		lost, fingerprint := tokenAfter("/new"), fetchDataFingerprint(t, mill)
+		lost, fingerprint := tokenAfter("/new"), appliancetest.FetchDataFingerprint(t, mill)
 		code, err := backupsOf(mill).ReplaceCode(t.Context(), "")
 		must(t, err)
-		mustRunBackup(t, mill)
-		destroyAll(v.Env)
+		backupstest.MustRun(t, mill)
+		appliancetest.DestroyAll(v.Env)
 
-		dir.code = code.String()
+		dir.Code = code.String()
 		b := v.AddStoppedBox("new", "", v.Net.AddMachine())
-		r := newRestoration(t, dir, b.StateDir)
-		must(t, r.prepare(r.backup.Snapshots[0], rebuild.Request{Keeper: circle.UserDetails{Password: appliancetest.PasswordFor("anna")}}))
-		if losses, err := r.download(r.backup.Source); err != nil || losses.Count > 0 {
+		r := backupstest.NewRestoration(t, dir, b.StateDir)
+		must(t, r.PrepareSnapshot(r.Backup.Snapshots[0], rebuild.Request{Keeper: circle.UserDetails{Password: appliancetest.PasswordFor("anna")}}))
+		if losses, err := r.DownloadFrom(r.Backup.Source); err != nil || losses.Count > 0 {
 			t.Fatalf("download: %v, with the losses %+v", err, losses)
 		}
 		b.Start()
-		if fetchDataFingerprint(t, b) == fingerprint {
+		if appliancetest.FetchDataFingerprint(t, b) == fingerprint {
 			t.Error("the first sync client is not told about the restore")
 		}
 		for i := range 5 { // takes the log past the index of the lost token
@@ -239,22 +149,22 @@ func TestRestore_EarlierDateKeepsNewestCodeAndWarnsSyncClients(t *testing.T) {
 func TestRestore_OldBoxRejoinsWithItsNewerFiles(t *testing.T) {
 	for name, keepers := range map[string][]string{"only box": {"anna"}, "one of two, forked": {"anna", "bela"}} {
 		t.Run(name, func(t *testing.T) {
-			withDatedCircle(t, keepers, func(v webCircleEnv, boxes []*appliancetest.Box) {
-				t, old, newer := v.t, boxes[0], oneChunkFile()
+			appliancetest.WithDatedCircle(t, testFeatures, keepers, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+				t, old, newer := v.T, boxes[0], appliancetest.OneChunkFile()
 				old.MustWrite("anna", "/before", []byte("before"))
-				dir := addBackupDirectory(t, old)
-				mustRunBackup(t, old)
+				dir := backupstest.AddDirectory(t, old)
+				backupstest.MustRun(t, old)
 				old.MustWrite("anna", "/newer", newer)
 				if len(boxes) > 1 {
-					must(t, old.Circle().RenameBoxAndHouse(t.Context(), mustAccountID(t, old, "anna"), "Mill Lane", "attic"))
+					must(t, old.Circle().RenameBoxAndHouse(t.Context(), appliancetest.MustAccountID(t, old, "anna"), "Mill Lane", "attic"))
 					boxes[1].Destroy()
 				}
 				old.Stop()
-				restored := restoreOntoNewBox(t, v.Env, "new", dir, asKeeper("anna"))
+				restored := backupstest.RestoreOntoNewBox(t, v.Env, "new", dir, backupstest.AsKeeper("anna"))
 				restored.MustWrite("anna", "/after", []byte("after"))
 				old.Start()
 
-				stranger := startBoxWithCircle(v.Env, "other", "Elsewhere", "Ducks", "otto", v.Net.AddMachine())
+				stranger := appliancetest.StartBoxWithCircle(v.Env, "other", "Elsewhere", "Ducks", "otto", v.Net.AddMachine())
 				anna := old.LoggedInBrowser("anna")
 				anna.PostWithPassword("/box/rejoin", "anna", "ticket", stranger.CreateTicket()).WantText("@rebuild.error.not-restored")
 				stranger.Destroy()
@@ -288,38 +198,35 @@ func (s faultySource) Get(ctx context.Context, name format.Name) ([]byte, error)
 	return s.Source.Get(ctx, name)
 }
 
-// breakLikeALostDevice creates a socket file. Opening it fails with ENXIO, which pauses a download.
-func breakLikeALostDevice(path string) error { return syscall.Mknod(path, syscall.S_IFSOCK|0o600, 0) }
-
 // withBackup runs fn after the only box of a circle has backed up the files and burnt.
-func withBackup(t *testing.T, files map[string][]byte, fn func(t *testing.T, w *appliancetest.Env, dir backupDirectory)) {
-	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
-		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
+func withBackup(t *testing.T, files map[string][]byte, fn func(t *testing.T, w *appliancetest.Env, dir backupstest.Directory)) {
+	appliancetest.WithWebEnv(t, testFeatures, func(t *testing.T, w *appliancetest.Env) {
+		mill := appliancetest.StartBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
 		for path, content := range files {
 			mill.MustWrite("anna", path, content)
 		}
-		dir := addBackupDirectory(t, mill)
-		mustRunBackup(t, mill)
-		destroyAll(w)
+		dir := backupstest.AddDirectory(t, mill)
+		backupstest.MustRun(t, mill)
+		appliancetest.DestroyAll(w)
 		fn(t, w, dir)
 	})
 }
 
-func stagedChunks(r *restoration) []string {
+func stagedChunks(r *backupstest.Restoration) []string {
 	found, _ := filepath.Glob(filepath.Join(r.StateDir, statedir.RestoreDir, statedir.ChunksDir, "*", "*"))
 	return found
 }
 
 func TestRestore_SurvivesPowerCuts(t *testing.T) {
-	files := map[string][]byte{"/a": oneChunkFile(), "/b": oneChunkFile(), "/c": oneChunkFile()}
-	withBackup(t, files, func(t *testing.T, w *appliancetest.Env, dir backupDirectory) {
+	files := map[string][]byte{"/a": appliancetest.OneChunkFile(), "/b": appliancetest.OneChunkFile(), "/c": appliancetest.OneChunkFile()}
+	withBackup(t, files, func(t *testing.T, w *appliancetest.Env, dir backupstest.Directory) {
 		b := w.AddStoppedBox("new", "", w.Net.AddMachine())
-		r, errCut := newRestoration(t, dir, b.StateDir), errors.New("power cut")
-		must(t, r.prepare(r.backup.Newest(), asKeeper("anna")))
+		r, errCut := backupstest.NewRestoration(t, dir, b.StateDir), errors.New("power cut")
+		must(t, r.PrepareSnapshot(r.Backup.Newest(), backupstest.AsKeeper("anna")))
 		r.Key = ident.Key{} // a box that starts meanwhile has a key of its own
 		for limit := int32(0); ; limit++ {
 			var reads atomic.Int32
-			_, err := r.download(faultySource{r.backup.Source, func(format.Name) error { return map[bool]error{true: errCut}[reads.Add(1) > limit] }})
+			_, err := r.DownloadFrom(faultySource{r.Backup.Source, func(format.Name) error { return map[bool]error{true: errCut}[reads.Add(1) > limit] }})
 			if err == nil {
 				break
 			} else if finished, finishErr := r.Finish(); !errors.Is(err, errCut) || finished || finishErr != nil || r.CheckBlank() != nil {
@@ -348,25 +255,25 @@ func TestRestore_SurvivesPowerCuts(t *testing.T) {
 }
 
 func TestRestore_ResumesWithoutDownloadingAgain(t *testing.T) {
-	withBackup(t, map[string][]byte{"/video": randomBytes(1, 20<<20)}, func(t *testing.T, w *appliancetest.Env, dir backupDirectory) {
-		r := newRestoration(t, dir, t.TempDir())
-		must(t, r.prepare(r.backup.Newest(), asKeeper("anna")))
+	withBackup(t, map[string][]byte{"/video": appliancetest.RandomBytes(1, 20<<20)}, func(t *testing.T, w *appliancetest.Env, dir backupstest.Directory) {
+		r := backupstest.NewRestoration(t, dir, t.TempDir())
+		must(t, r.PrepareSnapshot(r.Backup.Newest(), backupstest.AsKeeper("anna")))
 		var reads atomic.Int32
-		slow := faultySource{r.backup.Source, func(format.Name) error {
+		slow := faultySource{r.Backup.Source, func(format.Name) error {
 			if time.Sleep(40 * time.Second); reads.Add(1) > 16 {
 				return fs.ErrPermission
 			}
 			return nil
 		}}
-		if _, err := r.download(slow); !errors.Is(err, fs.ErrPermission) {
+		if _, err := r.DownloadFrom(slow); !errors.Is(err, fs.ErrPermission) {
 			t.Fatal(err)
 		}
 		have := len(stagedChunks(r))
-		must(t, r.prepare(r.backup.Newest(), asKeeper("anna")))
+		must(t, r.PrepareSnapshot(r.Backup.Newest(), backupstest.AsKeeper("anna")))
 		reads.Store(0)
-		_, err := r.download(faultySource{r.backup.Source, func(name format.Name) error {
+		_, err := r.DownloadFrom(faultySource{r.Backup.Source, func(name format.Name) error {
 			// The small objects hold the index and the state. Their number depends on the random backup key.
-			object, err := r.backup.Source.Get(t.Context(), name)
+			object, err := r.Backup.Source.Get(t.Context(), name)
 			if len(object) >= 1<<20 {
 				reads.Add(1)
 			}
@@ -379,40 +286,40 @@ func TestRestore_ResumesWithoutDownloadingAgain(t *testing.T) {
 }
 
 func TestRestore_ExplainsEachFailure(t *testing.T) {
-	files := map[string][]byte{"/damaged": randomBytes(1, 200_000), "/missing": randomBytes(2, 400_000), "/intact": oneChunkFile(), "/small": []byte("small")}
-	withBackup(t, files, func(t *testing.T, w *appliancetest.Env, dir backupDirectory) {
+	files := map[string][]byte{"/damaged": appliancetest.RandomBytes(1, 200_000), "/missing": appliancetest.RandomBytes(2, 400_000), "/intact": appliancetest.OneChunkFile(), "/small": []byte("small")}
+	withBackup(t, files, func(t *testing.T, w *appliancetest.Env, dir backupstest.Directory) {
 		b := w.AddStoppedBox("new", "", w.Net.AddMachine())
-		r := newRestoration(t, dir, b.StateDir)
-		newest := r.backup.Newest()
-		_, err := rebuild.OpenDir(t.Context(), dir.path, format.NewKeys().Code())
+		r := backupstest.NewRestoration(t, dir, b.StateDir)
+		newest := r.Backup.Newest()
+		_, err := rebuild.OpenDir(t.Context(), dir.Path, format.NewKeys().Code())
 		wantRefusalCode(t, err, "backup-wrong-code")
-		wantRefusalCode(t, r.prepare(newest, asKeeper("nobody")), "restore-wrong-password")
-		wantRefusalCode(t, r.prepare(newest, rebuild.Request{Keeper: circle.UserDetails{LoginName: "anna", Password: "forgotten"}}), "restore-wrong-password")
-		wantRefusalCode(t, r.prepare(newest, rebuild.Request{Keeper: appliancetest.UserFor("anna"), IsHeir: true}), string(circlestate.NameTaken))
-		wantRefusalCode(t, r.prepare(newest, rebuild.Request{Keeper: appliancetest.UserFor("anna"), Stolen: []string{"shed"}}), "restore-no-box")
+		wantRefusalCode(t, r.PrepareSnapshot(newest, backupstest.AsKeeper("nobody")), "restore-wrong-password")
+		wantRefusalCode(t, r.PrepareSnapshot(newest, rebuild.Request{Keeper: circle.UserDetails{LoginName: "anna", Password: "forgotten"}}), "restore-wrong-password")
+		wantRefusalCode(t, r.PrepareSnapshot(newest, rebuild.Request{Keeper: appliancetest.UserFor("anna"), IsHeir: true}), string(circlestate.NameTaken))
+		wantRefusalCode(t, r.PrepareSnapshot(newest, rebuild.Request{Keeper: appliancetest.UserFor("anna"), Stolen: []string{"shed"}}), "restore-no-box")
 		tooNew := newest
 		tooNew.FormatLevel = 99
-		wantRefusalCode(t, r.prepare(tooNew, asKeeper("anna")), "restore-too-new")
+		wantRefusalCode(t, r.PrepareSnapshot(tooNew, backupstest.AsKeeper("anna")), "restore-too-new")
 		small := *r
 		small.FreeSpace = func() (int64, error) { return 64<<20 + 500_000, nil }
-		wantRefusalCode(t, small.prepare(newest, asKeeper("anna")), "restore-no-room")
+		wantRefusalCode(t, small.PrepareSnapshot(newest, backupstest.AsKeeper("anna")), "restore-no-room")
 
-		must(t, r.prepare(newest, asKeeper("anna")))
-		_, err = r.download(faultySource{r.backup.Source, func(format.Name) error { return syscall.ENOSPC }})
+		must(t, r.PrepareSnapshot(newest, backupstest.AsKeeper("anna")))
+		_, err = r.DownloadFrom(faultySource{r.Backup.Source, func(format.Name) error { return syscall.ENOSPC }})
 		wantRefusalCode(t, err, "restore-disk-full")
-		_, err = r.download(faultySource{r.backup.Source, func(format.Name) error { return fs.ErrNotExist }})
+		_, err = r.DownloadFrom(faultySource{r.Backup.Source, func(format.Name) error { return fs.ErrNotExist }})
 		wantRefusalCode(t, err, "restore-other-date")
 		var reads atomic.Int32
-		_, err = r.download(faultySource{r.backup.Source, func(format.Name) error {
+		_, err = r.DownloadFrom(faultySource{r.Backup.Source, func(format.Name) error {
 			if reads.Add(1) == 5 { // the first chunk
-				return errors.Join(os.Rename(dir.path, dir.path+".unplugged"), fs.ErrNotExist)
+				return errors.Join(os.Rename(dir.Path, dir.Path+".unplugged"), fs.ErrNotExist)
 			}
 			return nil
 		}})
 		wantRefusalCode(t, err, "restore-source-gone")
-		must(t, os.Rename(dir.path+".unplugged", dir.path))
+		must(t, os.Rename(dir.Path+".unplugged", dir.Path))
 
-		objects, _ := filepath.Glob(filepath.Join(dir.path, "objects", "*", "*"))
+		objects, _ := filepath.Glob(filepath.Join(dir.Path, "objects", "*", "*"))
 		for _, path := range objects {
 			if info, _ := os.Stat(path); info.Size() > 400_000 {
 				must(t, os.Remove(path))
@@ -423,7 +330,7 @@ func TestRestore_ExplainsEachFailure(t *testing.T) {
 		for _, path := range stagedChunks(r) {
 			must(t, os.Remove(path))
 		}
-		losses, err := r.download(r.backup.Source)
+		losses, err := r.DownloadFrom(r.Backup.Source)
 		if must(t, err); losses.Count != 2 || !slices.Equal(losses.Paths, []string{"anna/damaged", "anna/missing"}) {
 			t.Errorf("the losses are %+v", losses)
 		}
@@ -435,31 +342,31 @@ func TestRestore_ExplainsEachFailure(t *testing.T) {
 }
 
 func TestRestore_SpaceWithoutStateComesBackEmpty(t *testing.T) {
-	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
-		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
+	appliancetest.WithWebEnv(t, testFeatures, func(t *testing.T, w *appliancetest.Env) {
+		mill := appliancetest.StartBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
 		oak := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
 		oak.Join(mill, "bela")
-		dir, id := addBackupDirectory(t, mill), ident.NewShardID()
+		dir, id := backupstest.AddDirectory(t, mill), ident.NewShardID()
 		w.WaitSettled()
 		_, err := mill.RaftNode().ProposeCommand(t.Context(), circlestate.Command{CreateSpace: &circlestate.SpaceSpec{
-			Space:    circlestate.Space{ID: id, Name: "far", OwnerID: mustAccountID(t, mill, "bela"), DesiredCopyCount: 1},
+			Space:    circlestate.Space{ID: id, Name: "far", OwnerID: appliancetest.MustAccountID(t, mill, "bela"), DesiredCopyCount: 1},
 			Replicas: []placement.Replica{{ID: 1, Box: oak.ID(), Role: placement.Voter}},
 		}})
 		must(t, err)
 		oak.Destroy()
 		time.Sleep(time.Minute)
-		_, _ = runAllBackups(t, mill) // may report the offline space
-		destroyAll(w)
+		_, _ = backupstest.RunAll(t, mill) // may report the offline space
+		appliancetest.DestroyAll(w)
 
 		b := w.AddStoppedBox("new", "", w.Net.AddMachine())
-		r := newRestoration(t, dir, b.StateDir)
-		must(t, r.prepare(r.backup.Newest(), asKeeper("bela")))
-		if losses, err := r.download(r.backup.Source); err != nil || !slices.Equal(losses.Paths, []string{"far/"}) {
+		r := backupstest.NewRestoration(t, dir, b.StateDir)
+		must(t, r.PrepareSnapshot(r.Backup.Newest(), backupstest.AsKeeper("bela")))
+		if losses, err := r.DownloadFrom(r.Backup.Source); err != nil || !slices.Equal(losses.Paths, []string{"far/"}) {
 			t.Fatalf("the losses are %+v, %v", losses, err)
 		}
 		b.Start()
 		b.WaitSettled()
-		if _, _, err := b.RaftNode().Space(id).Write(t.Context(), mustAccountID(t, b, "bela"), catalog.Op{Kind: catalog.Mkdir, Name: "folder"}, 0); err != nil {
+		if _, _, err := b.RaftNode().Space(id).Write(t.Context(), appliancetest.MustAccountID(t, b, "bela"), catalog.Op{Kind: catalog.Mkdir, Name: "folder"}, 0); err != nil {
 			t.Errorf("the empty space refuses a write: %v", err)
 		}
 	})
@@ -468,21 +375,21 @@ func TestRestore_SpaceWithoutStateComesBackEmpty(t *testing.T) {
 // An encrypted circle of two returns from a USB disk through the pages, on a box that restarts by itself.
 func TestRestore_PagesRestoreEncryptedCircleFromUSBDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		usb, disk, photo := &usbtest.Hardware{}, t.TempDir(), oneChunkFile()
+		usb, disk, photo := &usbtest.Hardware{}, t.TempDir(), appliancetest.OneChunkFile()
 		w := newSimulation(t, appliancetest.Config{EnableWebUI: true, Encryption: true, Features: featuresWithUSB(usb), ModifyConfig: func(b *appliancetest.Box, cfg *core.Config) {
 			if b.Name == "plain" {
 				cfg.Fscrypt = fscrypttest.Fake{Unsupported: fscrypt.ErrUnsupportedFileSystem}
 			}
 		}})
-		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
+		mill := appliancetest.StartBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
 		mill.MustWrite("anna", "/photo", photo)
 		mill.TurnLockingOn()
-		dir := backupDirectory{t, filepath.Join(disk, "redhen-backup", "henhouse"), ""}
-		_, err := backupsOf(mill).Add(t.Context(), backup.Target{Kind: backup.Directory, Path: dir.path})
+		dir := backupstest.Directory{t, filepath.Join(disk, "redhen-backup", "henhouse"), ""}
+		_, err := backupsOf(mill).Add(t.Context(), backup.Target{Kind: backup.Directory, Path: dir.Path})
 		must(t, err)
-		mustRunBackup(t, mill)
+		backupstest.MustRun(t, mill)
 		code, _ := backupsOf(mill).Code("")
-		destroyAll(w)
+		appliancetest.DestroyAll(w)
 
 		open := func(b *appliancetest.Box) pagetest.Response {
 			form := b.NewBrowser().Get("/").Click("@rebuild.title").WantText("@rebuild.warning", "@rebuild.source.disk|name=Holiday")
@@ -501,10 +408,10 @@ func TestRestore_PagesRestoreEncryptedCircleFromUSBDisk(t *testing.T) {
 		b := w.StartBox("new", "New Street", w.Net.AddMachine())
 		choice := open(b)
 		choice.Submit("@rebuild.button", "login", "anna", "password", "forgotten").WantText("@rebuild.error.wrong-password|keepers=anna")
-		objects := filepath.Join(dir.path, "objects")
+		objects := filepath.Join(dir.Path, "objects")
 		hidden, _ := filepath.Glob(filepath.Join(objects, "*", "*"))
 		hidden = slices.DeleteFunc(hidden, func(path string) bool { info, _ := os.Stat(path); return info.Size() < 20_000 || info.Size() > 21_000 })
-		must(t, errors.Join(os.Rename(hidden[0], hidden[0]+".away"), breakLikeALostDevice(hidden[0])))
+		must(t, errors.Join(os.Rename(hidden[0], hidden[0]+".away"), backupstest.BreakLikeALostDevice(hidden[0])))
 		choice.Click("@rebuild.heir.link").Submit("@rebuild.button", "person", "Hanna Heir", "login", "hanna", "password", appliancetest.PasswordFor("hanna")).WantText("@rebuild.progress|circle=Henhouse")
 		b.NewBrowser().PostForm("/restore", "folder", disk, "backup-code", code.String()).WantText("@rebuild.progress.text")
 		b.Crash()
@@ -533,10 +440,10 @@ func TestRestore_PagesRestoreEncryptedCircleFromUSBDisk(t *testing.T) {
 }
 
 func TestRestore_CancelledDownloadIsDeleted(t *testing.T) {
-	withBackup(t, map[string][]byte{"/photo": oneChunkFile()}, func(t *testing.T, w *appliancetest.Env, dir backupDirectory) {
-		objects, _ := filepath.Glob(filepath.Join(dir.path, "objects", "*", "*"))
+	withBackup(t, map[string][]byte{"/photo": appliancetest.OneChunkFile()}, func(t *testing.T, w *appliancetest.Env, dir backupstest.Directory) {
+		objects, _ := filepath.Glob(filepath.Join(dir.Path, "objects", "*", "*"))
 		objects = slices.DeleteFunc(objects, func(path string) bool { info, _ := os.Stat(path); return info.Size() < 20_000 || info.Size() > 21_000 })
-		must(t, errors.Join(os.Remove(objects[0]), breakLikeALostDevice(objects[0])))
+		must(t, errors.Join(os.Remove(objects[0]), backupstest.BreakLikeALostDevice(objects[0])))
 		b := w.StartBox("new", "New Street", w.Net.AddMachine())
 		wantStaged := func(when string, want bool) {
 			t.Helper()
@@ -545,7 +452,7 @@ func TestRestore_CancelledDownloadIsDeleted(t *testing.T) {
 			}
 		}
 		startAndCancel := func(pause time.Duration) {
-			b.NewBrowser().PostForm("/restore", "folder", dir.path, "backup-code", dir.code, "code", b.BoxInfo().ClaimCode).
+			b.NewBrowser().PostForm("/restore", "folder", dir.Path, "backup-code", dir.Code, "code", b.BoxInfo().ClaimCode).
 				Submit("@rebuild.button", "login", "anna", "password", appliancetest.PasswordFor("anna")).WantText("@rebuild.progress.text")
 			time.Sleep(pause)
 			b.NewBrowser().PostForm("/restore/cancel", "code", b.BoxInfo().ClaimCode).WantText("@rebuild.warning")
@@ -564,12 +471,12 @@ func TestRestore_CancelledDownloadIsDeleted(t *testing.T) {
 }
 
 func TestRestore_PagesNeedTheSetupCodeAndYieldToAClaim(t *testing.T) {
-	withBackup(t, nil, func(t *testing.T, w *appliancetest.Env, dir backupDirectory) {
+	withBackup(t, nil, func(t *testing.T, w *appliancetest.Env, dir backupstest.Directory) {
 		b := w.StartBox("new", "New Street", w.Net.AddMachine())
 		time.Sleep(2 * time.Hour)
 		browser := b.NewBrowser()
-		browser.PostForm("/restore", "folder", dir.path, "backup-code", dir.code).WantText("@field.code").WantNo("@rebuild.login")
-		choice := browser.PostForm("/restore", "folder", dir.path, "backup-code", dir.code, "code", b.BoxInfo().ClaimCode).WantText("@rebuild.choice|circle=Henhouse")
+		browser.PostForm("/restore", "folder", dir.Path, "backup-code", dir.Code).WantText("@field.code").WantNo("@rebuild.login")
+		choice := browser.PostForm("/restore", "folder", dir.Path, "backup-code", dir.Code, "code", b.BoxInfo().ClaimCode).WantText("@rebuild.choice|circle=Henhouse")
 		browser.Get("/restore/guessed").WantNo("@rebuild.login")
 		browser.PostForm("/restore/cancel").WantText("@field.code")
 		b.CreateCircle("Ducks", "otto")
@@ -584,13 +491,13 @@ func TestRestore_PagesNeedTheSetupCodeAndYieldToAClaim(t *testing.T) {
 
 func TestRestore_PagesRestoreFromPartnerAndBackUpThereAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, photo := newSimulation(t, appliancetest.Config{EnableWebUI: true, Encryption: true}), oneChunkFile()
-		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
-		oak := startBoxWithCircle(w, "oak", "Oak Street", "Ducks", "ben", w.Net.AddMachine())
+		w, photo := newSimulation(t, appliancetest.Config{EnableWebUI: true, Encryption: true}), appliancetest.OneChunkFile()
+		mill := appliancetest.StartBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
+		oak := appliancetest.StartBoxWithCircle(w, "oak", "Oak Street", "Ducks", "ben", w.Net.AddMachine())
 		mill.MustWrite("anna", "/photo", photo)
 		mill.TurnLockingOn()
 		pairAsPartners(t, w, mill, oak, false)
-		mustRunBackup(t, mill)
+		backupstest.MustRun(t, mill)
 		code, _ := backupsOf(mill).Code("")
 		mill.Destroy()
 
@@ -609,7 +516,7 @@ func TestRestore_PagesRestoreFromPartnerAndBackUpThereAgain(t *testing.T) {
 		b.MustHaveFile("anna", "/photo", photo)
 		time.Sleep(time.Minute)
 		b.WaitOpen()
-		if mustRunBackup(t, b); partnersOf(oak).Stored()[0].Usage.Snapshots != 2 {
+		if backupstest.MustRun(t, b); partnersOf(oak).Stored()[0].Usage.Snapshots != 2 {
 			t.Errorf("the partner stores %+v", partnersOf(oak).Stored())
 		}
 	})
@@ -621,20 +528,20 @@ func TestRestore_PowerCutOnExt4LeavesNoPlaintext(t *testing.T) {
 		t.Skip("needs the build tag night")
 	}
 	volume, diary := fscrypttest.Mount(t, 256<<20), []byte(strings.Repeat("a planted diary ", 64))
-	content := append(randomBytes(1, 30<<20), diary...)
+	content := append(appliancetest.RandomBytes(1, 30<<20), diary...)
 	synctest.Test(t, func(t *testing.T) {
 		w := newSimulation(t, appliancetest.Config{ModifyConfig: func(_ *appliancetest.Box, cfg *core.Config) { cfg.Fscrypt = nil }})
-		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
+		mill := appliancetest.StartBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
 		mill.MustWrite("anna", "/planted-name", content)
 		mill.TurnLockingOn()
-		dir := addBackupDirectory(t, mill)
-		mustRunBackup(t, mill)
+		dir := backupstest.AddDirectory(t, mill)
+		backupstest.MustRun(t, mill)
 		mill.Destroy()
-		r := newRestoration(t, dir, filepath.Join(volume.Dir, "state"))
+		r := backupstest.NewRestoration(t, dir, filepath.Join(volume.Dir, "state"))
 		r.Fscrypt = nil
-		must(t, r.prepare(r.backup.Newest(), asKeeper("anna")))
+		must(t, r.PrepareSnapshot(r.Backup.Newest(), backupstest.AsKeeper("anna")))
 		var reads atomic.Int32
-		_, err := r.download(faultySource{r.backup.Source, func(format.Name) error {
+		_, err := r.DownloadFrom(faultySource{r.Backup.Source, func(format.Name) error {
 			if time.Sleep(20 * time.Second); reads.Add(1) == 25 {
 				volume.CutPower()
 			}
@@ -643,7 +550,7 @@ func TestRestore_PowerCutOnExt4LeavesNoPlaintext(t *testing.T) {
 		if volume.Remount(); err == nil {
 			t.Fatal("the download has survived the power cut")
 		}
-		_, err = r.download(r.backup.Source)
+		_, err = r.DownloadFrom(r.Backup.Source)
 		must(t, err)
 		volume.CutPower()
 		volume.Remount()
@@ -656,7 +563,7 @@ func TestRestore_PowerCutOnExt4LeavesNoPlaintext(t *testing.T) {
 		b.Start()
 		b.MustHaveFile("anna", "/planted-name", content)
 		b.Stop()
-		if found := volume.Search(string(diary), "planted-name", dir.code, strings.ToLower(strings.ReplaceAll(dir.code, "-", ""))); len(found) > 0 {
+		if found := volume.Search(string(diary), "planted-name", dir.Code, strings.ToLower(strings.ReplaceAll(dir.Code, "-", ""))); len(found) > 0 {
 			t.Errorf("the disk has %.30q", found)
 		}
 	})

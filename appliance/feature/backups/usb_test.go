@@ -1,4 +1,6 @@
-package appliancetest_test
+//go:build !race || long
+
+package backups_test
 
 import (
 	"path/filepath"
@@ -7,11 +9,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/core"
 	"redhen/appliance/feature/backups"
 	"redhen/appliance/feature/backups/backup"
+	"redhen/appliance/feature/backups/backupstest"
 	"redhen/appliance/feature/backups/store"
 	"redhen/appliance/feature/backups/usb"
 	"redhen/appliance/feature/backups/usb/usbtest"
@@ -28,7 +30,7 @@ func TestBackupDisk_RunsAtEachPluggingIn(t *testing.T) {
 	cfg := appliancetest.Config{Features: featuresWithUSB(hardware)}
 	synctest.Test(t, func(t *testing.T) {
 		w := newSimulation(t, cfg)
-		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
+		mill := appliancetest.StartBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
 		hardware.PlugIn("Other", removable.ExFAT, other)
 		hardware.PlugIn("Chosen", removable.ExFAT, chosen)
 		target := testkit.Value(backupsOf(mill).Add(t.Context(), backup.Target{Kind: backup.Disk, Name: "Chosen", VolumeID: "Chosen"}))
@@ -47,12 +49,12 @@ func TestBackupDisk_RunsAtEachPluggingIn(t *testing.T) {
 
 		hardware.Unplug(chosen)
 		waitFor(status.DiskUnplugged, 1)
-		photo := oneChunkFile()
+		photo := appliancetest.OneChunkFile()
 		mill.MustWrite("anna", "/photo", photo)
 		hardware.PlugIn("Chosen", removable.ExFAT, chosen)
 		waitFor(status.DiskRemovable, 2)
 		code := testkit.Value(backupsOf(mill).Code(""))
-		backupDirectory{t, store.Find(chosen)[0], code.String()}.wantFiles(photo)
+		backupstest.Directory{t, store.Find(chosen)[0], code.String()}.WantFiles(photo)
 
 		mill.Stop()
 		mill.Start()
@@ -68,6 +70,6 @@ func TestBackupDisk_RunsAtEachPluggingIn(t *testing.T) {
 // featuresWithUSB gives every box the same USB disks.
 func featuresWithUSB(hardware usb.Hardware) func(*appliancetest.Box) core.FeatureList {
 	return func(*appliancetest.Box) core.FeatureList {
-		return appliance.Features(appliance.Options{Backups: backups.Options{USB: hardware}})
+		return featuresWith(backups.Options{USB: hardware})
 	}
 }

@@ -1,4 +1,6 @@
-package appliancetest_test
+//go:build !race || long
+
+package buckets_test
 
 import (
 	"context"
@@ -12,43 +14,22 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/buckets/bucket"
+	"redhen/appliance/feature/buckets/bucketstest"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/ident"
-	"redhen/raftnode"
-	"redhen/raftnode/fsm/catalog"
 )
 
 // withBackupsBucket runs fn in a circle in which Robin owns the protected bucket "backups".
-func withBackupsBucket(t *testing.T, keepers []string, fn func(v webCircleEnv, boxes []*appliancetest.Box, robin ident.AccountID)) {
-	withWebCircle(t, keepers, func(v webCircleEnv, boxes []*appliancetest.Box) {
+func withBackupsBucket(t *testing.T, keepers []string, fn func(v appliancetest.WebCircle, boxes []*appliancetest.Box, robin ident.AccountID)) {
+	appliancetest.WithWebCircle(t, testFeatures, keepers, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
 		boxes[0].LoggedInBrowser("robin").PostForm("/buckets", "what", "create", "name", "backups", "protected", "on").WantText("Bucket created", "Protected")
-		fn(v, boxes, mustAccountID(v.t, boxes[0], "robin"))
+		fn(v, boxes, appliancetest.MustAccountID(v.T, boxes[0], "robin"))
 	})
 }
 
-func newBucketKey(t *testing.T, box *appliancetest.Box, user ident.AccountID, o bucket.KeyOptions) bucket.Key {
-	t.Helper()
-	key, err := bucketsOf(box).CreateKey(t.Context(), user, o)
-	must(t, err)
-	return key
-}
-
-// putInBackups stores an object, and lets a second pass so that each write has a different time.
-func putInBackups(t *testing.T, box *appliancetest.Box, key, text string) {
-	t.Helper()
-	b, err := bucketsOf(box).ByName(t.Context(), "backups")
-	must(t, err)
-	sp := box.RaftNode().Space(b.ID)
-	content, err := sp.UploadObject(t.Context(), strings.NewReader(text), 0)
-	must(t, err)
-	_, err = sp.WriteObjects(t.Context(), b.OwnerID, raftnode.ObjectWrite{Put: &catalog.Object{Name: catalog.ObjectPrefix + key, Content: content}})
-	must(t, err)
-	time.Sleep(time.Second)
-}
-
 func TestBucketKeys_FollowCurrentRights(t *testing.T) {
-	withBackupsBucket(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box, robin ident.AccountID) {
-		t, ctx, box, buckets := v.t, v.t.Context(), boxes[0], bucketsOf(boxes[0])
+	withBackupsBucket(t, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box, robin ident.AccountID) {
+		t, ctx, box, buckets := v.T, v.T.Context(), boxes[0], bucketsOf(boxes[0])
 		want := func(got, want error) {
 			t.Helper()
 			if !errors.Is(got, want) {
@@ -56,9 +37,9 @@ func TestBucketKeys_FollowCurrentRights(t *testing.T) {
 			}
 		}
 		errOf := func(_ any, err error) error { return err }
-		anna := mustAccountID(t, box, "anna")
-		all, annas := newBucketKey(t, box, robin, bucket.KeyOptions{}), newBucketKey(t, box, anna, bucket.KeyOptions{})
-		one, readOnly := newBucketKey(t, box, robin, bucket.KeyOptions{Bucket: "backups"}), newBucketKey(t, box, robin, bucket.KeyOptions{IsReadOnly: true})
+		anna := appliancetest.MustAccountID(t, box, "anna")
+		all, annas := bucketstest.NewKey(t, box, robin, bucket.KeyOptions{}), bucketstest.NewKey(t, box, anna, bucket.KeyOptions{})
+		one, readOnly := bucketstest.NewKey(t, box, robin, bucket.KeyOptions{Bucket: "backups"}), bucketstest.NewKey(t, box, robin, bucket.KeyOptions{IsReadOnly: true})
 
 		want(errOf(buckets.CreateWithKey(ctx, one, "scratch")), bucket.ErrAccessDenied)
 		want(errOf(buckets.CreateWithKey(ctx, readOnly, "scratch")), bucket.ErrAccessDenied)
@@ -93,15 +74,15 @@ func TestBucketKeys_FollowCurrentRights(t *testing.T) {
 		want(errOf(buckets.LookupKey(ctx, one.ID)), bucket.ErrNoSuchKey)
 
 		for _, login := range []string{"robin", all.ID} {
-			sendClientRequest(box, "GET", "/dav/robin/before.txt", "", basicAuth(login, all.Secret)).WantStatus(http.StatusUnauthorized)
+			appliancetest.SendClientRequest(box, "GET", "/dav/robin/before.txt", "", appliancetest.BasicAuth(login, all.Secret)).WantStatus(http.StatusUnauthorized)
 		}
 	})
 }
 
 func TestBucketKeys_AfterTheft(t *testing.T) {
-	withBackupsBucket(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box, robin ident.AccountID) {
-		t, ctx, mill, o := v.t, v.t.Context(), boxes[0], bucket.KeyOptions{Bucket: "backups"}
-		thiefs, older := newBucketKey(t, boxes[2], robin, o), newBucketKey(t, mill, robin, o)
+	withBackupsBucket(t, []string{"anna", "bela", "cleo"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box, robin ident.AccountID) {
+		t, ctx, mill, o := v.T, v.T.Context(), boxes[0], bucket.KeyOptions{Bucket: "backups"}
+		thiefs, older := bucketstest.NewKey(t, boxes[2], robin, o), bucketstest.NewKey(t, mill, robin, o)
 		if k, err := bucketsOf(boxes[1]).LookupKey(ctx, older.ID); err != nil || k.IsExposed {
 			t.Errorf("a new key at another house: %+v, %v", k, err)
 		}
@@ -109,11 +90,11 @@ func TestBucketKeys_AfterTheft(t *testing.T) {
 			_, err := mill.Circle().DeclareStolen(ctx, "elm", "", keeper, appliancetest.PasswordFor(keeper))
 			must(t, err)
 		}
-		v.WaitUntil("the box is locked out", time.Minute, func() bool { return !isActiveMember(t, mill, boxes[2].ID()) })
+		v.WaitUntil("the box is locked out", time.Minute, func() bool { return !appliancetest.IsActiveMember(t, mill, boxes[2].ID()) })
 		if _, err := bucketsOf(mill).LookupKey(ctx, thiefs.ID); !errors.Is(err, bucket.ErrNoSuchKey) {
 			t.Errorf("the key from the stolen box: %v", err)
 		}
-		newBucketKey(t, mill, robin, o)
+		bucketstest.NewKey(t, mill, robin, o)
 		session := mill.LoggedInBrowser("robin")
 		session.Get("/").WantText("@bucket.exposed")
 		session.Get("/buckets").WantText("only works on a home network")
@@ -123,8 +104,8 @@ func TestBucketKeys_AfterTheft(t *testing.T) {
 }
 
 func TestBucketPages_ManageKeysMembersAndDeletion(t *testing.T) {
-	withBackupsBucket(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box, _ ident.AccountID) {
-		t, robin, anna := v.t, boxes[0].LoggedInBrowser("robin"), boxes[0].LoggedInBrowser("anna")
+	withBackupsBucket(t, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box, _ ident.AccountID) {
+		t, robin, anna := v.T, boxes[0].LoggedInBrowser("robin"), boxes[0].LoggedInBrowser("anna")
 		wantMissing := func(s *appliancetest.Browser, paths ...string) {
 			t.Helper()
 			for _, path := range paths {
@@ -144,9 +125,9 @@ func TestBucketPages_ManageKeysMembersAndDeletion(t *testing.T) {
 		wantMissing(robin, "/files/backups", "/buckets/robin", "/buckets/backups/object?key=none")
 
 		const download = "/buckets/backups/object?key=a"
-		putInBackups(t, boxes[0], "a", "private")
+		bucketstest.PutInBackups(t, boxes[0], "a", "private")
 		wantMissing(anna, "/buckets/backups", download)
-		robin.PostForm("/buckets/backups", "what", "member", "who", string(mustAccountID(t, boxes[0], "anna")), "role", "read").WantText("Change saved")
+		robin.PostForm("/buckets/backups", "what", "member", "who", string(appliancetest.MustAccountID(t, boxes[0], "anna")), "role", "read").WantText("Change saved")
 		anna.PostForm("/buckets/backups", "what", "delete")
 		anna.Get(download).WantText("private")
 		robin.PostForm("/buckets/backups", "what", "delete").WantText("Bucket deleted")
@@ -157,10 +138,10 @@ func TestBucketPages_ManageKeysMembersAndDeletion(t *testing.T) {
 }
 
 func TestBucketPages_ListAndDownloadObjects(t *testing.T) {
-	withBackupsBucket(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box, _ ident.AccountID) {
-		t, robin := v.t, boxes[0].LoggedInBrowser("robin")
+	withBackupsBucket(t, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box, _ ident.AccountID) {
+		t, robin := v.T, boxes[0].LoggedInBrowser("robin")
 		for i := range 51 {
-			putInBackups(t, boxes[0], fmt.Sprintf("a&b/%02d <b>ü\"\n.html", i), fmt.Sprint("<html>", i))
+			bucketstest.PutInBackups(t, boxes[0], fmt.Sprintf("a&b/%02d <b>ü\"\n.html", i), fmt.Sprint("<html>", i))
 		}
 		page := robin.Get("/buckets/backups").WantText("51 objects", "Stored in 1 house")
 		for _, link := range []string{`href="([^"]*prefix=a[^"]*)"`, `href="([^"]*after=[^"]*)"`, `href="([^"]*)" download`} {
@@ -180,19 +161,19 @@ func TestBucketPages_ListAndDownloadObjects(t *testing.T) {
 }
 
 func TestBucketPages_RollBackUntilHistoryIsDeleted(t *testing.T) {
-	withBackupsBucket(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box, _ ident.AccountID) {
+	withBackupsBucket(t, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box, _ ident.AccountID) {
 		const path = "/buckets/backups"
-		t, box, robin := v.t, boxes[0], boxes[0].LoggedInBrowser("robin")
+		t, box, robin := v.T, boxes[0], boxes[0].LoggedInBrowser("robin")
 		rollback := func(to string) pagetest.Response {
 			time.Sleep(time.Second)
 			return robin.PostForm(path, "what", "rollback", "time", to)
 		}
-		putInBackups(t, box, "a", "original")
+		bucketstest.PutInBackups(t, box, "a", "original")
 		time.Sleep(time.Minute)
 		before := time.Now().Format("2006-01-02T15:04")
 		time.Sleep(time.Second)
-		putInBackups(t, box, "a", "encrypted")
-		putInBackups(t, box, "ransom", "note")
+		bucketstest.PutInBackups(t, box, "a", "encrypted")
+		bucketstest.PutInBackups(t, box, "ransom", "note")
 
 		_, appPassword, err := box.Circle().AddAppPassword(t.Context(), "robin", "Laptop")
 		must(t, err)

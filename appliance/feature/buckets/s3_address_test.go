@@ -1,31 +1,32 @@
 //go:build !race || long
 
-package s3_test
+package buckets_test
 
 import (
 	"strings"
 	"testing"
 
 	"redhen/appliance/feature/buckets/bucket"
+	"redhen/appliance/feature/buckets/bucketstest"
 	"redhen/appliance/feature/buckets/s3/s3test"
 	"redhen/appliance/frontend/page/pagetest"
 )
 
 func TestHostStyle_NamesOnlyExistingBuckets(t *testing.T) {
-	withCircle(t, 1, func(t *testing.T, at []client) {
-		c := at[0].withKey(bucket.KeyOptions{})
+	bucketstest.WithCircle(t, testFeatures, 1, func(t *testing.T, at []bucketstest.Client) {
+		c := at[0].WithKey(bucket.KeyOptions{})
 		send := func(method, address, body string, header ...string) pagetest.Response {
 			t.Helper()
 			r := pagetest.NewRequest(t, method, "http://"+address, strings.NewReader(body), header...)
 			typed := r.Host
 			r.Host = strings.ToLower(typed) // as boto3 signs it
-			s3test.Sign(r, c.key.ID, c.key.Secret)
+			s3test.Sign(r, c.Key.ID, c.Key.Secret)
 			r.Host = typed
-			r.RemoteAddr = c.from + ":1"
-			return pagetest.Serve(t, c.newHandler(), r)
+			r.RemoteAddr = c.From + ":1"
+			return pagetest.Serve(t, c.NewHandler(), r)
 		}
 		for _, name := range []string{"laptop", "laptop.2026", "mill", "hens"} {
-			c.expect("200", "PUT /"+name, "")
+			c.Expect("200", "PUT /"+name, "")
 		}
 		for host, want := range map[string]string{
 			"laptop.hens.test": "/laptop/eggs/a", "LAPTOP.Hens.Test.:8443": "/laptop/eggs/a", "laptop.mill.hens.test": "/laptop/eggs/a",
@@ -36,7 +37,7 @@ func TestHostStyle_NamesOnlyExistingBuckets(t *testing.T) {
 			"nas.example": "/eggs/a", "laptop.lan": "/eggs/a", "mill.example.ts.net": "/eggs/a", "[::1]:80": "/eggs/a",
 		} {
 			send("PUT", host+"/eggs/a", host).WantStatus(200)
-			if got := c.send("GET "+want, nil).Body; got != host {
+			if got := c.Send("GET "+want, nil).Body; got != host {
 				t.Errorf("%s has %q after an upload to %s", want, got, host)
 			}
 		}
@@ -53,21 +54,16 @@ func TestHostStyle_NamesOnlyExistingBuckets(t *testing.T) {
 			send("PUT", host+"/eggs", "").WantStatus(200) // rclone does this before an upload
 		}
 		send("PUT", "typo.hens.test/backup.tar", "").WantStatus(404)
-		c.expect("400 MalformedXML", "PUT /backup.tar", "data")
-		c.expect("404", "HEAD /backup.tar", "")
+		c.Expect("400 MalformedXML", "PUT /backup.tar", "data")
+		c.Expect("404", "HEAD /backup.tar", "")
 		send("PUT", "nas.example/first", "").WantStatus(200)
 		send("PUT", "storage.hens.test/second", "<CreateBucketConfiguration/>").WantStatus(200)
 
 		c = at[0] // its key is valid only for the bucket eggs
 		send("PUT", "laptop.nas.example/eggs/a", "through a proxy").WantStatus(200)
 		send("PUT", "laptop.hens.test/eggs/a", "wrong key").WantStatus(403)
-		if got := c.send("GET /eggs/a", nil).Body; got != "through a proxy" {
+		if got := c.Send("GET /eggs/a", nil).Body; got != "through a proxy" {
 			t.Errorf("/eggs/a has %q", got)
 		}
 	})
-}
-
-// isOwnHost describes the box mill in a circle whose name is hens.test.
-func isOwnHost(host string) bool {
-	return host == "hens.test" || host == "mill.hens.test" || host == "mill.local" || host == "::1"
 }

@@ -1,6 +1,6 @@
 //go:build long
 
-package s3_test
+package buckets_test
 
 import (
 	"io"
@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/buckets/bucketstest"
 	"redhen/appliance/feature/buckets/s3"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/slots"
@@ -19,23 +20,23 @@ import (
 )
 
 func TestForRun_DoesNotCountTheProgramsOwnLinksAsVisitorTraffic(t *testing.T) {
-	withCircle(t, 1, func(t *testing.T, at []client) {
+	bucketstest.WithCircle(t, testFeatures, 1, func(t *testing.T, at []bucketstest.Client) {
 		c := at[0]
-		c.expect("200", "PUT /eggs/a", "egg")
+		c.Expect("200", "PUT /eggs/a", "egg")
 		lease := &catalog.Object{Name: catalog.LeaseName, ETag: "run"}
-		_, err := c.box.RaftNode().Space(c.key.Bucket).WriteObjects(t.Context(), c.key.Account, raftnode.ObjectWrite{Put: lease})
+		_, err := c.Box.RaftNode().Space(c.Key.Bucket).WriteObjects(t.Context(), c.Key.Account, raftnode.ObjectWrite{Put: lease})
 		must(t, err)
 		exhausted := s3.NewHandler(s3.Config{
-			Node: c.box.RaftNode(), Buckets: bucketsOf(c.box), Logger: slog.New(slog.DiscardHandler),
+			Node: c.Box.RaftNode(), Buckets: bucketsOf(c.Box), Logger: slog.New(slog.DiscardHandler),
 			ThrottleVisitor: func(w http.ResponseWriter, _ *http.Request, _ func() error) (http.ResponseWriter, error) {
 				return w, io.EOF
 			},
 		})
-		method, target, _ := strings.Cut(c.presign("GET /eggs/a"), " ")
-		for h, want := range map[http.Handler]int{exhausted: http.StatusServiceUnavailable, exhausted.ForRun(s3.Run{ID: "run", Key: c.key}): http.StatusOK} {
+		method, target, _ := strings.Cut(c.Presign("GET /eggs/a"), " ")
+		for h, want := range map[http.Handler]int{exhausted: http.StatusServiceUnavailable, exhausted.ForRun(s3.Run{ID: "run", Key: c.Key}): http.StatusOK} {
 			r := pagetest.NewRequest(t, method, appliancetest.BrowserOrigin+target, nil)
-			r.RemoteAddr = c.from + ":1"
-			pagetest.Serve(t, h, r.WithContext(slots.NewContext(r.Context(), slots.Anonymous(netip.MustParseAddr(c.from))))).WantStatus(want)
+			r.RemoteAddr = c.From + ":1"
+			pagetest.Serve(t, h, r.WithContext(slots.NewContext(r.Context(), slots.Anonymous(netip.MustParseAddr(c.From))))).WantStatus(want)
 		}
 	})
 }

@@ -1,10 +1,10 @@
-package appliancetest_test
+//go:build !race || long
+
+package devices_test
 
 import (
-	"bytes"
 	"context"
 	"net/http"
-	"path"
 	"strconv"
 	"strings"
 	"testing"
@@ -20,39 +20,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// testPhone uploads photos to robin's files like the Nextcloud Android app.
-type testPhone struct {
-	t            *testing.T
-	box          *appliancetest.Box
-	id, password string
-}
-
-func connectPhone(t *testing.T, box *appliancetest.Box, name string) testPhone {
-	id, password, err := box.Circle().AddAppPassword(t.Context(), "robin", name)
-	must(t, err)
-	return testPhone{t, box, id, password}
-}
-
-// connectPhoneOnPage connects robin's phone with the form of the connect page.
-func connectPhoneOnPage(t *testing.T, page *appliancetest.Browser, fields ...string) testPhone {
-	r := page.PostForm("/me/devices", append(fields, "way", "phone", "device", "Pixel", "here", "on")...)
-	return testPhone{t, page.TargetBox, r.Matches(`/live/devices/(\w+)`)[0], r.Matches(`password:([^&]+)&`)[0]}
-}
-
-func (p testPhone) send(method, name string, body []byte, header ...string) pagetest.Response {
-	header = append(header, "Authorization", basicAuth("robin", p.password), "User-Agent", "Mozilla/5.0 (Android) Nextcloud-android/3.33.0", "X-NC-WebDAV-Auto-Mkcol", "1")
-	return p.box.NewBrowser().Do(method, path.Join("/remote.php/dav/files/robin", name), bytes.NewReader(body), header...)
-}
-
-func phonePhoto(seed int) []byte { return phototest.Photo{ColourSeed: seed}.JPEG() }
-
-func (p testPhone) upload(name string, seed int, age time.Duration) pagetest.Response {
-	p.t.Helper()
-	return p.send(http.MethodPut, name, phonePhoto(seed), "X-OC-Mtime", strconv.FormatInt(time.Now().Add(-age).Unix(), 10)).WantStatus(http.StatusCreated)
-}
-
 func deviceRecordVersion(t *testing.T, box *appliancetest.Box) (value string) {
-	name := circlestate.AccountSealedPrefix(mustAccountID(t, box, "robin")) + "/devices"
+	name := circlestate.AccountSealedPrefix(appliancetest.MustAccountID(t, box, "robin")) + "/devices"
 	must(t, box.RaftNode().ViewCircleState(func(v circlestate.View) error {
 		sealed, _ := v.SealedValue(name)
 		value = string(sealed.Value) // each write encrypts with a new nonce
@@ -63,20 +32,20 @@ func deviceRecordVersion(t *testing.T, box *appliancetest.Box) (value string) {
 
 func TestDevices_StatusIsTrueAtEveryHouseAndAfterAFire(t *testing.T) {
 	testtier.LongOnly(t)
-	withWebCircle(t, []string{"ada", "bert", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, mill, oak, elm := v.t, boxes[0], boxes[1], boxes[2]
-		phone, atElm, atOak := connectPhone(t, elm, "Pixel"), elm.LoggedInBrowser("robin"), oak.LoggedInBrowser("robin")
-		setup := "/devices/" + phone.id
+	appliancetest.WithWebCircle(t, testFeatures, []string{"ada", "bert", "cleo"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, mill, oak, elm := v.T, boxes[0], boxes[1], boxes[2]
+		phone, atElm, atOak := appliancetest.ConnectPhone(t, elm, "Pixel"), elm.LoggedInBrowser("robin"), oak.LoggedInBrowser("robin")
+		setup := "/devices/" + phone.ID
 		atElm.Get(setup).WantText("@devices.setup.app", "@devices.android.existing", "@devices.iphone.background")
 		atElm.Get(setup).WantText("@connect.phone.network.android", "@connect.phone.network.iphone")
-		phone.send(http.MethodPut, "notes.txt", []byte("no photo"))
+		phone.Send(http.MethodPut, "notes.txt", []byte("no photo"))
 		atElm.Get(setup).WantText("@devices.setup.photo")
 		atOak.WaitForText("/devices", "@devices.photos.none")
 		atOak.Get("/").WantText("@devices.line.none|name=Pixel")
 
-		phone.upload("Camera/old.jpg", 2, 400*24*time.Hour)
+		phone.Upload("Camera/old.jpg", 2, 400*24*time.Hour)
 		taken := time.Now().Add(-(9*24 + 12) * time.Hour)
-		phone.send(http.MethodPut, "Camera/new.jpg", phototest.Photo{TakenAt: taken}.JPEG()).WantHeader("Redhen-Kept", "2")
+		phone.Send(http.MethodPut, "Camera/new.jpg", phototest.Photo{TakenAt: taken}.JPEG()).WantHeader("Redhen-Kept", "2")
 		atElm.Do(http.MethodGet, "/live"+setup, nil, "Accept", "text/html").WantText("@devices.setup.done")
 		for _, b := range []*appliancetest.Browser{atElm, atOak, mill.LoggedInBrowser("robin")} {
 			b.WaitForText("/", "Pixel: last photo 9 days ago")
@@ -88,7 +57,7 @@ func TestDevices_StatusIsTrueAtEveryHouseAndAfterAFire(t *testing.T) {
 		time.Sleep(time.Minute)
 		before := deviceRecordVersion(t, oak)
 		for range 20 {
-			phone.send(http.MethodHead, "notes.txt", nil).WantStatus(http.StatusOK)
+			phone.Send(http.MethodHead, "notes.txt", nil).WantStatus(http.StatusOK)
 			time.Sleep(time.Second)
 		}
 		if before == "" || deviceRecordVersion(t, oak) != before {
@@ -97,7 +66,7 @@ func TestDevices_StatusIsTrueAtEveryHouseAndAfterAFire(t *testing.T) {
 
 		elm.Machine.SetUnplugged(true)
 		time.Sleep(15 * time.Second)
-		phone.sendAsIPhone(http.MethodPut, "Camera/today.jpg", phonePhoto(3), "X-OC-Ctime", unixHeader(time.Now())).WantStatus(http.StatusCreated).WantHeader("Redhen-Kept", "1")
+		phone.SendAsIPhone(http.MethodPut, "Camera/today.jpg", appliancetest.PhonePhoto(3), "X-OC-Ctime", appliancetest.UnixHeader(time.Now())).WantStatus(http.StatusCreated).WantHeader("Redhen-Kept", "1")
 		atElm.Get("/devices").WantText("@devices.waiting.all").WantNo("@devices.photos.safe~backed up in two houses was taken", "@devices.free.text~You can delete photos")
 		elm.Machine.SetUnplugged(false)
 		atOak.WaitForText("/devices", "@devices.photos.safe|ago=less than an hour ago")
@@ -111,8 +80,8 @@ func TestDevices_StatusIsTrueAtEveryHouseAndAfterAFire(t *testing.T) {
 		atOak.WaitForText("/", "@devices.problem.gone.text|box=elm|address=http://localhost")
 		atOak.WaitForText("/devices", "@devices.photos.safe|ago=less than an hour ago")
 		mill.LoggedInBrowser("ada").Get(setup).WantNo("Pixel")
-		phone.box = oak
-		phone.send(http.MethodHead, "notes.txt", nil)
+		phone.Box = oak
+		phone.Send(http.MethodHead, "notes.txt", nil)
 		atOak.Get("/").WantNo("@devices.problem.gone.text")
 	})
 }
@@ -129,11 +98,11 @@ func TestDevices_StoppedPhoneIsReported(t *testing.T) {
 		box.CreateCircle("Henhouse", "ada")
 		box.AddAccount("robin")
 		env.WaitSettled()
-		must(t, box.Core().Alerts.SetMailServer(t.Context(), mustAccountID(t, box, "ada"), mail.Server{Host: "mail.example.org", FromAddress: "box@example.org"}))
+		must(t, box.Core().Alerts.SetMailServer(t.Context(), appliancetest.MustAccountID(t, box, "ada"), mail.Server{Host: "mail.example.org", FromAddress: "box@example.org"}))
 		for _, login := range []string{"ada", "robin"} {
-			must(t, box.Core().Alerts.SetEmailAddress(t.Context(), mustAccountID(t, box, login), login+"@example.org"))
+			must(t, box.Core().Alerts.SetEmailAddress(t.Context(), appliancetest.MustAccountID(t, box, login), login+"@example.org"))
 		}
-		phone := connectPhone(t, box, "Pixel")
+		phone := appliancetest.ConnectPhone(t, box, "Pixel")
 		skipDays := func(days time.Duration) *appliancetest.Browser {
 			time.Sleep(10 * time.Second)
 			box.Stop()
@@ -142,12 +111,12 @@ func TestDevices_StoppedPhoneIsReported(t *testing.T) {
 			env.WaitSettled()
 			return box.LoggedInBrowser("robin")
 		}
-		phone.send(http.MethodHead, "", nil)
+		phone.Send(http.MethodHead, "", nil)
 		for i := range 3 {
 			if home := skipDays(1).Get("/"); i == 0 {
 				home.WantText("@devices.problem.empty|name=Pixel")
 			}
-			phone.upload(strconv.Itoa(i)+".jpg", i, 0)
+			phone.Upload(strconv.Itoa(i)+".jpg", i, 0)
 		}
 		skipDays(6).Get("/").WantText("@devices.line.waiting|name=Pixel").WantNo("@devices.problem.stopped")
 		robin := skipDays(3)
@@ -162,16 +131,16 @@ func TestDevices_StoppedPhoneIsReported(t *testing.T) {
 		if len(to) != 1 || to[0] != "robin@example.org" {
 			t.Errorf("the alert went to %q", to)
 		}
-		phone.send(http.MethodHead, "", nil)
+		phone.Send(http.MethodHead, "", nil)
 		robin.Get("/").WantText("@devices.problem.idle|name=Pixel")
-		robin.PostForm("/devices/" + phone.id + "/dismiss").WantNo("@devices.problem.idle")
+		robin.PostForm("/devices/" + phone.ID + "/dismiss").WantNo("@devices.problem.idle")
 	})
 }
 
 func TestDevices_DeletedPhotoDoesNotReturn(t *testing.T) {
-	withWebCircle(t, []string{"ada"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, box := v.t, boxes[0]
-		phone, robin := connectPhone(t, box, "Pixel"), box.LoggedInBrowser("robin")
+	appliancetest.WithWebCircle(t, testFeatures, []string{"ada"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, box := v.T, boxes[0]
+		phone, robin := appliancetest.ConnectPhone(t, box, "Pixel"), box.LoggedInBrowser("robin")
 		files, err := box.OpenUserSpace(t.Context(), "robin")
 		must(t, err)
 		remove := func(p string) {
@@ -183,7 +152,7 @@ func TestDevices_DeletedPhotoDoesNotReturn(t *testing.T) {
 			return robin.Get("/photos")
 		}
 		for i, name := range []string{"Camera/erased.jpg", "Camera/trashed.jpg", "Trip/folder.jpg"} {
-			phone.upload(name, i, 0)
+			phone.Upload(name, i, 0)
 		}
 		remove("/Camera/erased.jpg")
 		robin.Get("/removed/robin/all").Submit("@forgood.button", "password", appliancetest.PasswordFor("robin")).WantText("@removed.empty")
@@ -197,38 +166,38 @@ func TestDevices_DeletedPhotoDoesNotReturn(t *testing.T) {
 		remove("/Trip")
 
 		for i, name := range []string{"Other/erased.jpg", "Camera/trashed.jpg", "Trip/folder.jpg", "Camera/fresh.jpg"} {
-			phone.upload(name, i, 0)
-			if got := phone.send(http.MethodGet, name, nil).Body; got != string(phonePhoto(i)) {
+			phone.Upload(name, i, 0)
+			if got := phone.Send(http.MethodGet, name, nil).Body; got != string(appliancetest.PhonePhoto(i)) {
 				t.Errorf("the app does not find %s, and would upload it again", name)
 			}
 		}
-		phone.send(http.MethodPut, "Other/erased.jpg", phonePhoto(0), "X-OC-Ctime", "900000000").WantStatus(http.StatusNoContent)
+		phone.Send(http.MethodPut, "Other/erased.jpg", appliancetest.PhonePhoto(0), "X-OC-Ctime", "900000000").WantStatus(http.StatusNoContent)
 		grid().WantHTML("fresh.jpg").WantNo("erased.jpg", "trashed.jpg", "folder.jpg")
 		robin.Get("/").WantText("@reuploads.card")
 		robin.Get("/devices/deleted").WantText("erased.jpg", "trashed.jpg", "folder.jpg").WantNo("fresh.jpg")
 
-		robin.Upload("/files/robin/Camera?do=upload", "files", "trashed.jpg", string(phonePhoto(1)))
+		robin.Upload("/files/robin/Camera?do=upload", "files", "trashed.jpg", string(appliancetest.PhonePhoto(1)))
 		robin.PostForm("/devices/deleted", "do", "keep", "pick", "/Trip/folder.jpg").WantText("@reuploads.kept.one")
 		robin.PostForm("/devices/deleted", "do", "delete", "pick", "/Camera/fresh.jpg").WantText("@reuploads.select")
 		grid().WantHTML("fresh.jpg", "trashed.jpg", "folder.jpg").WantNo("erased.jpg")
 		robin.PostForm("/devices/deleted", "all", "delete").WantText("@reuploads.deleted.one", "@reuploads.none")
 		robin.Get("/").WantNo("@reuploads.card.text")
-		clientRequest(robin, http.MethodPut, "/dav/robin/erased.jpg", string(phonePhoto(0))).WantStatus(http.StatusCreated)
+		appliancetest.SendAsSyncClient(robin, http.MethodPut, "/dav/robin/erased.jpg", string(appliancetest.PhonePhoto(0))).WantStatus(http.StatusCreated)
 		grid().WantHTML("erased.jpg")
 	})
 }
 
 func TestDevices_ConnectingAgainProposesToKeepWaiting(t *testing.T) {
 	testtier.LongOnly(t)
-	withWebCircle(t, []string{"ada"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, box := v.t, boxes[0]
-		phone, robin := connectPhone(t, box, "Pixel"), box.LoggedInBrowser("robin")
-		phone.upload("a.jpg", 1, 0)
+	appliancetest.WithWebCircle(t, testFeatures, []string{"ada"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, box := v.T, boxes[0]
+		phone, robin := appliancetest.ConnectPhone(t, box, "Pixel"), box.LoggedInBrowser("robin")
+		phone.Upload("a.jpg", 1, 0)
 		approval := box.NewBrowser().Do(http.MethodPost, "/index.php/login/v2", nil).Matches(`(/index.php/login/v2/flow/[^"]+)`)[0]
 		laptop := box.NewBrowser().Do(http.MethodPost, "/index.php/login/v2", nil, "User-Agent", "anna-laptop (Desktop Client - Macintosh)").
 			Matches(`(/index.php/login/v2/flow/[^"]+)`)[0]
 		for _, deletes := range []string{"", "on"} {
-			robin.PostForm("/devices/"+phone.id+"/wait", "deletes", deletes).WantText("@devices.wait.saved")
+			robin.PostForm("/devices/"+phone.ID+"/wait", "deletes", deletes).WantText("@devices.wait.saved")
 			robin.Get(laptop).WantText("@devices.deletes").WantNo(`name="deletes" checked`)
 			for _, path := range []string{"/connect", approval} {
 				if got := strings.Contains(robin.Get(path).WantText("@devices.deletes").Body, `name="deletes" checked`); got != (deletes != "") {

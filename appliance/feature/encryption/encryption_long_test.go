@@ -1,6 +1,6 @@
 //go:build long
 
-package appliancetest_test
+package encryption_test
 
 import (
 	"bytes"
@@ -18,6 +18,7 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/core"
+	"redhen/appliance/feature/merges/mergestest"
 	"redhen/appliance/system/disklock"
 	"redhen/appliance/system/update"
 	"redhen/images/layout"
@@ -155,7 +156,7 @@ func (s lockStory) installUpdate(b *appliancetest.Box, number uint64) {
 	}
 	var file bytes.Buffer
 	must(s.t, bundle.Write(&file, h, updatetest.SigningKey(), func(name string) (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(name)), nil }))
-	b.NewBrowser().Do(http.MethodPut, "/update", &file, "Authorization", basicAuth(b.KeeperLogin, appliancetest.PasswordFor(b.KeeperLogin))).WantStatus(http.StatusOK)
+	b.NewBrowser().Do(http.MethodPut, "/update", &file, "Authorization", appliancetest.BasicAuth(b.KeeperLogin, appliancetest.PasswordFor(b.KeeperLogin))).WantStatus(http.StatusOK)
 	s.WaitUntil(b.Name+" stops for the update", time.Minute, func() bool { return !b.IsOpen() })
 }
 
@@ -204,9 +205,9 @@ func TestEncryption_DoesNotWaitForUnreadableBootSlots(t *testing.T) {
 
 func TestEncryption_MergeKeepsOldCodeUntilNewOneIsConfirmed(t *testing.T) {
 	withLockedBoxes(t, func(s lockStory) {
-		elm := startBoxWithCircle(s.Env, "elm", "Elm Lane", "Ducks", "cleo", s.Net.AddMachine())
+		elm := appliancetest.StartBoxWithCircle(s.Env, "elm", "Elm Lane", "Ducks", "cleo", s.Net.AddMachine())
 		into := elm.Circle().Roster().Circle()
-		requestMerge(s.Env, s.oak, elm, elm.CreateTicket(), "yes")
+		mergestest.RequestMerge(s.Env, s.oak, elm, elm.CreateTicket(), "yes")
 		s.mill.LoggedInBrowser("bert").PostForm("/circle/joining/yes", "into", string(into), "password", appliancetest.PasswordFor("bert"))
 		s.WaitUntil("elm has the records of both boxes", 5*time.Minute, func() bool {
 			boxes := elm.Core().DiskLock.Status().Boxes

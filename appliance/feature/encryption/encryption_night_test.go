@@ -1,6 +1,6 @@
 //go:build long && night
 
-package appliancetest_test
+package encryption_test
 
 import (
 	"os"
@@ -117,7 +117,7 @@ func TestEncryption_SplitLeavesBothSidesAbleToStart(t *testing.T) {
 
 func TestEncryption_BoxAloneIsEncryptedOnlyInModeAlways(t *testing.T) {
 	withLockStory(t, appliancetest.Config{}, func(s lockStory) {
-		elm := startBoxWithCircle(s.Env, "elm", "Elm Lane", "Ducks", "ada", s.Net.AddMachine())
+		elm := appliancetest.StartBoxWithCircle(s.Env, "elm", "Elm Lane", "Ducks", "ada", s.Net.AddMachine())
 		elm.MustWrite("ada", "/hens.jpg", lockStoryPhoto())
 		elm.TurnLockingOn()
 		elm.WaitForLockState(disklock.StateAlone)

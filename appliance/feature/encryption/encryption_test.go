@@ -1,4 +1,6 @@
-package appliancetest_test
+//go:build !race || long
+
+package encryption_test
 
 import (
 	"net/http"
@@ -19,7 +21,7 @@ type lockStory struct {
 	code      string // the recovery code
 }
 
-func lockStoryPhoto() []byte { return randomBytes(44, 100_000) }
+func lockStoryPhoto() []byte { return appliancetest.RandomBytes(44, 100_000) }
 
 func withLockStory(t *testing.T, cfg appliancetest.Config, fn func(s lockStory)) {
 	synctest.Test(t, func(t *testing.T) {

@@ -1,6 +1,6 @@
 //go:build long
 
-package appliancetest_test
+package encryption_test
 
 import (
 	"context"
@@ -65,7 +65,7 @@ func TestEncryption_KeySlotsFollowKeepers(t *testing.T) {
 		must(s.t, err)
 		_, err = handoverManagerOf(s.oak).Sign(ctx, id("zoe"), offers.PendingTransfers[0].ID, appliancetest.PasswordFor("zoe"))
 		must(s.t, err)
-		wantNewKeepers(s.t, s.oak, "bert", time.Time{}, "zoe at Oak Lane")
+		appliancetest.WantNewKeepers(s.t, s.oak, "bert", time.Time{}, "zoe at Oak Lane")
 		for _, b := range s.Boxes() {
 			s.mustAccept(b, 2, true, "zoe", "bert")
 			s.mustAccept(b, 2, false, "ada")

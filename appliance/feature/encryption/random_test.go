@@ -1,6 +1,6 @@
 //go:build night
 
-package appliancetest_test
+package encryption_test
 
 import (
 	"flag"

@@ -1,54 +1,28 @@
 //go:build long
 
-package appliancetest_test
+package files_test
 
 import (
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/files/rewind"
 	"redhen/appliance/files/space"
 	"redhen/appliance/health/mail"
 	"redhen/raftnode"
 )
 
-// forEachDoc calls write for one more document than a burst may change without a notice.
-func (f rewindFiles) forEachDoc(write func(i int, path string) (space.WriteResult, error)) {
-	f.t.Helper()
-	numbers := make([]int, rewind.NoticeThreshold+1)
-	for i := range numbers {
-		numbers[i] = i
-	}
-	_, errs := space.WriteConcurrently(numbers, func(i int) (space.WriteResult, error) { return write(i, fmt.Sprintf("/doc%d.txt", i)) })
-	must(f.t, errors.Join(errs...))
-	time.Sleep(5 * time.Second)
-}
-
-// scramble overwrites, renames or deletes a document.
-func (f rewindFiles) scramble(i int, path string) (space.WriteResult, error) {
-	switch i % 3 {
-	case 0:
-		return f.put(path, "scrambled!")
-	case 1:
-		return f.Move(f.t.Context(), path, path+".locked", space.MoveOptions{})
-	}
-	return f.Remove(f.t.Context(), path, space.WriteOptions{})
-}
-
 func TestRewind_UndoesBurstFromItsNotice(t *testing.T) {
-	var mails fakeMailServer
-	withRewindBox(t, mails.send, func(t *testing.T, box *appliancetest.Box, files rewindFiles) {
-		must(t, box.Core().Alerts.SetMailServer(t.Context(), mustAccountID(t, box, "ada"), mail.Server{Host: "smtp.example.org", FromAddress: "box@example.org"}))
+	var mails appliancetest.FakeMailServer
+	withRewindBox(t, mails.Send, func(t *testing.T, box *appliancetest.Box, files appliancetest.RewindFiles) {
+		must(t, box.Core().Alerts.SetMailServer(t.Context(), appliancetest.MustAccountID(t, box, "ada"), mail.Server{Host: "smtp.example.org", FromAddress: "box@example.org"}))
 		for _, login := range []string{"ada", "zoe"} {
-			must(t, box.Core().Alerts.SetEmailAddress(t.Context(), mustAccountID(t, box, login), login+"@example.org"))
+			must(t, box.Core().Alerts.SetEmailAddress(t.Context(), appliancetest.MustAccountID(t, box, login), login+"@example.org"))
 		}
 		alerts := func(login string) (n int) {
-			for _, m := range mails.emailsTo(login) {
+			for _, m := range mails.EmailsTo(login) {
 				n += strings.Count(m.Subject, "501")
 			}
 			return n
@@ -56,12 +30,12 @@ func TestRewind_UndoesBurstFromItsNotice(t *testing.T) {
 		laptop, _, err := box.Circle().AddAppPassword(t.Context(), "zoe", "Laptop")
 		must(t, err)
 		browser := box.LoggedInBrowser("zoe")
-		files.forEachDoc(func(_ int, path string) (space.WriteResult, error) { return files.put(path, "original") })
+		files.ForEachDoc(func(_ int, path string) (space.WriteResult, error) { return files.PutText(path, "original") })
 		browser.Get("/").WantNo("@rewind.notice")
 
-		original := files.sizes()
-		files.forEachDoc(files.scramble)
-		damaged := files.sizes()
+		original := files.Sizes()
+		files.ForEachDoc(files.Scramble)
+		damaged := files.Sizes()
 		time.Sleep(5 * time.Second)
 		box.LoggedInBrowser("ada").Get("/").WantNo("@rewind.notice")
 		if alerts("zoe") != 1 || alerts("ada") != 0 {
@@ -69,24 +43,24 @@ func TestRewind_UndoesBurstFromItsNotice(t *testing.T) {
 		}
 		preview := browser.Get("/").WantText("@rewind.notice|count=501").Click("@rewind.notice.button")
 		preview.WantText("@rewind.restored|count=167", "@rewind.reverted|count=167", "@rewind.moved|count=167").WantNo("@rewind.names.since")
-		files.wantSizes("after the preview", damaged)
+		files.WantSizes("after the preview", damaged)
 		preview.Submit("@rewind.title", "disconnect", laptop).WantText("@rewind.done")
 		done := preview.Submit("@rewind.title").WantText("@rewind.done") // a second tap keeps the undo
-		files.wantSizes("after the rewind", original)
+		files.WantSizes("after the rewind", original)
 		if acc, _ := box.Circle().Account("zoe"); len(acc.AppPasswords) != 0 {
 			t.Error("the laptop is still connected")
 		}
 		done.Submit("@undo").WantText("@rewind.undone")
-		files.wantSizes("after the undo", damaged)
+		files.WantSizes("after the undo", damaged)
 		time.Sleep(5 * time.Second)
 		browser.Get("/").WantNo("@rewind.notice")
 	})
 }
 
 func TestRewind_NoticeCanBeDismissed(t *testing.T) {
-	withRewindBox(t, nil, func(t *testing.T, box *appliancetest.Box, files rewindFiles) {
-		files.mustPut("/all/first", "x")
-		files.forEachDoc(func(_ int, path string) (space.WriteResult, error) { return files.put("/all"+path, "x") })
+	withRewindBox(t, nil, func(t *testing.T, box *appliancetest.Box, files appliancetest.RewindFiles) {
+		files.MustPut("/all/first", "x")
+		files.ForEachDoc(func(_ int, path string) (space.WriteResult, error) { return files.PutText("/all"+path, "x") })
 		_, err := files.Remove(t.Context(), "/all", space.WriteOptions{})
 		must(t, err)
 		browser := box.LoggedInBrowser("zoe")
@@ -97,8 +71,8 @@ func TestRewind_NoticeCanBeDismissed(t *testing.T) {
 }
 
 func TestRewind_AtBoxWithoutReplicaAndWhileCutOff(t *testing.T) {
-	withWebCircle(t, []string{"anna", "bert", "carl", "dora"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t := v.t
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna", "bert", "carl", "dora"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t := v.T
 		v.WaitSettled()
 		acc, err := boxes[0].Circle().Account("robin")
 		must(t, err)

@@ -1,6 +1,6 @@
 //go:build long
 
-package appliancetest_test
+package files_test
 
 import (
 	"fmt"
@@ -22,12 +22,12 @@ func TestRewind_NoticeInSmallSpace(t *testing.T) {
 		{"all of a few files", 19, 19, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			withRewindBox(t, nil, func(t *testing.T, box *appliancetest.Box, files rewindFiles) {
+			withRewindBox(t, nil, func(t *testing.T, box *appliancetest.Box, files appliancetest.RewindFiles) {
 				path := func(i int) string { return fmt.Sprintf("/Work/Taxes %d/doc%d.txt", i%2, i) }
 				for i := range tt.files {
-					files.mustPut(path(i), "original")
+					files.MustPut(path(i), "original")
 				}
-				original, browser := files.sizes(), box.LoggedInBrowser("zoe")
+				original, browser := files.Sizes(), box.LoggedInBrowser("zoe")
 				wantNotice := func(when string, want bool) {
 					time.Sleep(10 * time.Second)
 					if got := browser.Get("/").HasText("@rewind.notice"); got != want {
@@ -48,7 +48,7 @@ func TestRewind_NoticeInSmallSpace(t *testing.T) {
 				trash.WantText(fmt.Sprint("@removed.hidden|n=", tt.deleted)).WantNo("@removed.empty")
 				choice := trash.Click("@rewind.title").WantHTML("· <bdi>Work</bdi>")
 				choice.Click("@rewind.burst").Submit("@rewind.title").WantText(fmt.Sprint("@rewind.done.count|count=", tt.deleted))
-				files.wantSizes("after the rewind", original)
+				files.WantSizes("after the rewind", original)
 				wantNotice("rewound", false)
 			})
 		})

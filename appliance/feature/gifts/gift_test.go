@@ -1,4 +1,6 @@
-package appliancetest_test
+//go:build !race || long
+
+package gifts_test
 
 import (
 	"bytes"
@@ -19,41 +21,30 @@ import (
 	"redhen/provision/testtier"
 )
 
-// prepareGift makes the box giver prepare a new box as a gift for the user gil. If preapproved is
-// true, the new box may join the circle without the giver's approval.
-func prepareGift(t *testing.T, giver *appliancetest.Box, preapproved bool) circle.PreparedGift {
-	t.Helper()
-	p, err := giver.Circle().PrepareGift(circle.GiftOptions{Location: circle.BoxLocation{HouseName: "Gift House", BoxName: "gift"}, RecipientLogin: "gil", IsPreApproved: preapproved})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return p
-}
-
 // TestGift_JoinsWhenPluggedIn checks that a gift box that is plugged in behind a router joins the
 // circle with no manual step except the giver's approval. Until that approval, the gift must know
 // nothing about the circle except its name.
 func TestGift_JoinsWhenPluggedIn(t *testing.T) {
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
-		c.oak.MustWrite("zoe", "/hello.txt", []byte("hello"))
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
+		c.Oak.MustWrite("zoe", "/hello.txt", []byte("hello"))
 		start := time.Now()
-		p := prepareGift(t, c.mill, false) // the giver is behind a router too
+		p := appliancetest.PrepareGift(t, c.Mill, false) // the giver is behind a router too
 		gift := c.StartBoxFromSDCard(p.FirstBootSettings, c.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
 		c.WaitUntil("the gift waits for the giver's yes", 2*time.Minute, func() bool {
 			return gift.Appliance.Core().FirstBoot.State().Stage == firstboot.StageAwaitingApproval
 		})
 		time.Sleep(2 * time.Minute)
-		if gift.Circle().IsClaimed() || len(gift.NodeStatus().Shards) != 0 || c.oak.Circle().Roster().IsActive(gift.ID()) {
+		if gift.Circle().IsClaimed() || len(gift.NodeStatus().Shards) != 0 || c.Oak.Circle().Roster().IsActive(gift.ID()) {
 			t.Fatal("the gift knows the circle before the giver said yes")
 		}
-		pending := c.mill.Circle().Inviter().PendingJoins()
+		pending := c.Mill.Circle().Inviter().PendingJoins()
 		if len(pending) != 1 || !pending[0].Application.IsGift || pending[0].Application.HouseName != "Gift House" {
 			t.Fatalf("pending %+v", pending)
 		}
-		if list := c.mill.Circle().PendingGifts(); len(list) != 1 || !list[0].IsAwaitingApproval {
+		if list := c.Mill.Circle().PendingGifts(); len(list) != 1 || !list[0].IsAwaitingApproval {
 			t.Errorf("the giver's list is %+v", list)
 		}
-		if err := c.mill.Circle().Inviter().Approve(t.Context(), gift.ID()); err != nil {
+		if err := c.Mill.Circle().Inviter().Approve(t.Context(), gift.ID()); err != nil {
 			t.Fatal(err)
 		}
 		c.WaitUntil("the gift knows its circle", time.Minute, func() bool { return gift.BoxInfo().IsClaimed })
@@ -63,18 +54,18 @@ func TestGift_JoinsWhenPluggedIn(t *testing.T) {
 		c.WaitUntil("the ticket is wiped from the card", time.Minute, func() bool {
 			return !bytes.Contains(gift.ReadSDCardFile("redhen.toml"), []byte(p.FirstBootSettings.JoinTicket))
 		})
-		rosterEntry, _ := c.oak.Circle().Roster().Box(gift.ID())
-		if bert, err := c.oak.Circle().Account("bert"); err != nil || rosterEntry.KeeperID != bert.ID {
+		rosterEntry, _ := c.Oak.Circle().Roster().Box(gift.ID())
+		if bert, err := c.Oak.Circle().Account("bert"); err != nil || rosterEntry.KeeperID != bert.ID {
 			t.Errorf("kept by %v, want the giver; %v", rosterEntry.KeeperID, err)
 		}
 		gift.WaitForFile("zoe", "/hello.txt", []byte("hello"), 2*time.Minute)
-		if list := c.mill.Circle().PendingGifts(); len(list) != 1 || list[0].Person != "gil" || !list[0].HasJoined || !list[0].HomeAddr.IsPrivate() ||
+		if list := c.Mill.Circle().PendingGifts(); len(list) != 1 || list[0].Person != "gil" || !list[0].HasJoined || !list[0].HomeAddr.IsPrivate() ||
 			!slices.ContainsFunc(gift.BoxInfo().PeerAddresses, func(a netip.AddrPort) bool { return a.Addr() == list[0].HomeAddr }) {
 			t.Errorf("the giver's list is %+v, and the gift is at %v", list, gift.BoxInfo().PeerAddresses)
 		}
-		wantNewKeepers(t, c.oak, "zoe", start)
+		appliancetest.WantNewKeepers(t, c.Oak, "zoe", start)
 		acceptGift(t, c.Env, gift, p)
-		wantNewKeepers(t, c.oak, "zoe", start, "gil at Gift House")
+		appliancetest.WantNewKeepers(t, c.Oak, "zoe", start, "gil at Gift House")
 	})
 }
 
@@ -112,14 +103,14 @@ func acceptGift(t *testing.T, w *appliancetest.Env, gift *appliancetest.Box, p c
 // through another house.
 func TestGift_FindsGiverAtNewAddress(t *testing.T) {
 	testtier.LongOnly(t)
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
-		p := prepareGift(t, c.mill, true)
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
+		p := appliancetest.PrepareGift(t, c.Mill, true)
 		if len(p.FirstBootSettings.InviterRoutes) == 0 {
 			t.Fatal("the seed names no further way")
 		}
 		time.Sleep(time.Minute)
-		c.millRouter.ChangeWANAddr()
-		c.mill.Stop()
+		c.MillRouter.ChangeWANAddr()
+		c.Mill.Stop()
 		gift := c.StartBoxFromSDCard(p.FirstBootSettings, c.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
 		c.WaitUntil("the gift says that nobody answers", 5*time.Minute, func() bool {
 			st := gift.Appliance.Core().FirstBoot.State()
@@ -128,7 +119,7 @@ func TestGift_FindsGiverAtNewAddress(t *testing.T) {
 		gift.Crash()
 		gift.Start()
 		time.Sleep(2 * time.Minute)
-		c.mill.Start()
+		c.Mill.Start()
 		t.Logf("in after %v", c.WaitUntil("the gift is in the circle", 10*time.Minute, func() bool { return gift.BoxInfo().IsClaimed }))
 		gift.KeeperLogin = "bert"
 		c.WaitForReplication(3, 10*time.Minute)
@@ -139,8 +130,8 @@ func TestGift_FindsGiverAtNewAddress(t *testing.T) {
 // in the circle, with or without a box.
 func TestGift_AcceptedByExistingUser(t *testing.T) {
 	testtier.LongOnly(t)
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
-		gift := c.StartBoxFromSDCard(prepareGift(t, c.oak, true).FirstBootSettings, c.Net.AddMachine())
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
+		gift := c.StartBoxFromSDCard(appliancetest.PrepareGift(t, c.Oak, true).FirstBootSettings, c.Net.AddMachine())
 		c.WaitUntil("the gift is in the circle", 2*time.Minute, func() bool { return gift.BoxInfo().IsClaimed })
 		wrong := appliancetest.UserFor("zoe")
 		wrong.Password = "a wrong password"
@@ -162,20 +153,20 @@ func TestGift_AcceptedByExistingUser(t *testing.T) {
 // circle is rejected when the gift is prepared, and not only when it is plugged in.
 func TestGift_RejectsDuplicateOrInvalidNames(t *testing.T) {
 	testtier.LongOnly(t)
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
 		for _, g := range []circle.GiftOptions{
 			{Location: circle.BoxLocation{HouseName: "mill lane", BoxName: "gift"}, RecipientLogin: "gil"},
 			{Location: circle.BoxLocation{HouseName: "Gift House", BoxName: "Oak"}, RecipientLogin: "gil"},
 			{Location: circle.BoxLocation{HouseName: "Gift House", BoxName: ""}, RecipientLogin: "gil"},
 			{Location: circle.BoxLocation{HouseName: "Gift House", BoxName: "gift"}, RecipientLogin: "gil smith"},
 		} {
-			if _, err := c.oak.Circle().PrepareGift(g); err == nil {
+			if _, err := c.Oak.Circle().PrepareGift(g); err == nil {
 				t.Errorf("%+v made", g)
 			} else if usererror.From(err) == nil {
 				t.Errorf("%+v: no words for %v", g, err)
 			}
 		}
-		if n := len(c.oak.Circle().Inviter().Tickets()); n != 1 {
+		if n := len(c.Oak.Circle().Inviter().Tickets()); n != 1 {
 			t.Errorf("%d tickets, want the one of mill", n)
 		}
 	})
@@ -231,7 +222,7 @@ func TestGift_InheritsDirectories(t *testing.T) {
 		giver := w.StartBoxFromSDCard(bootconfig.Settings{HouseName: "Oak Street", BoxName: "oak", Directories: directories}, w.Net.AddMachine())
 		giver.CreateCircle("Henhouse", "ada")
 		giver.Appliance.Host().AddDirectoryNodes([]string{node})
-		gift := w.StartBoxFromSDCard(prepareGift(t, giver, false).FirstBootSettings, w.Net.AddMachine())
+		gift := w.StartBoxFromSDCard(appliancetest.PrepareGift(t, giver, false).FirstBootSettings, w.Net.AddMachine())
 		w.WaitUntil("the gift knows the node", time.Minute, func() bool { return slices.Contains(gift.Appliance.Host().DirectoryNodes(), node) })
 		if got := gift.Core().Peers().DirectorySettings(); got != directories {
 			t.Errorf("the gift has the settings %+v", got)

@@ -1,6 +1,6 @@
 //go:build !race || long
 
-package handover_test
+package handovers_test
 
 import (
 	"net/http"

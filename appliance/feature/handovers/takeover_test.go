@@ -1,14 +1,12 @@
 //go:build long
 
-package appliancetest_test
+package handovers_test
 
 import (
 	"errors"
 	"net/http"
-	"os"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"redhen/appliance/appliancetest"
@@ -16,37 +14,13 @@ import (
 	"redhen/appliance/circle/rejoin"
 	"redhen/appliance/health/status"
 	"redhen/provision/testtier/testkit"
-	"redhen/raftnode"
 )
-
-// withLoneSurvivor runs fn with a circle of two houses in which Oak has been offline for a while.
-// Mill boots from a card.
-func withLoneSurvivor(t *testing.T, fn func(t *testing.T, env *appliancetest.Env, mill, oak *appliancetest.Box)) {
-	synctest.Test(t, func(t *testing.T) {
-		env := newSimulation(t, appliancetest.Config{EnableWebUI: true})
-		mill, oak := env.AddStoppedBox("mill", "Mill Lane", env.Net.AddMachine()), env.StartBox("oak", "Oak Lane", env.Net.AddMachine())
-		mill.BootDir = mill.StateDir + ".card"
-		testkit.Must(t, os.MkdirAll(mill.BootDir, 0o700))
-		mill.Start()
-		mill.CreateCircle("Henhouse", "anna")
-		oak.Join(mill, "bela")
-		mill.AddAccount("robin")
-		env.WaitForReplication(2, 5*time.Minute)
-		mill.MustWrite("robin", "/before.txt", []byte("before"))
-		if err := mill.Circle().Inherit(t.Context(), []string{"Oak Lane"}, "anna", "a new password"); !errors.Is(err, raftnode.ErrBoxStillOnline) {
-			t.Fatalf("inheriting while the other house is online: %v", err)
-		}
-		oak.Stop()
-		time.Sleep(time.Minute)
-		fn(t, env, mill, oak)
-	})
-}
 
 func TestInherit_CardPasswordLetsAnHeirTakeOver(t *testing.T) {
 	const cardPassword = "written on the card"
 	for _, heir := range []string{"anna", "robin"} {
 		t.Run(heir, func(t *testing.T) {
-			withLoneSurvivor(t, func(t *testing.T, env *appliancetest.Env, mill, _ *appliancetest.Box) {
+			appliancetest.WithLoneSurvivor(t, testFeatures, func(t *testing.T, env *appliancetest.Env, mill, _ *appliancetest.Box) {
 				if got := mill.NewBrowser().PostForm("/inherit", "lost", "yes", "login", "robin", "password", appliancetest.PasswordFor("robin")); got.FinalPath != "/forgot" {
 					t.Fatalf("without a request on the card: %v", got)
 				}
@@ -80,7 +54,7 @@ func TestInherit_CardPasswordLetsAnHeirTakeOver(t *testing.T) {
 				}
 				mill.MustHaveFile("robin", "/before.txt", []byte("before"))
 				if heir == "robin" {
-					wantNewKeepers(t, mill, "anna", start, "robin at Mill Lane")
+					appliancetest.WantNewKeepers(t, mill, "anna", start, "robin at Mill Lane")
 				}
 				env.StartBox("elm", "Elm Lane", env.Net.AddMachine()).Join(mill, "cleo")
 			})
@@ -90,7 +64,7 @@ func TestInherit_CardPasswordLetsAnHeirTakeOver(t *testing.T) {
 
 // A thief can inherit a box too, so a box that returns must not follow the heir unasked.
 func TestInherit_ReturningBoxFollowsOnlyWithConsent(t *testing.T) {
-	withLoneSurvivor(t, func(t *testing.T, env *appliancetest.Env, mill, oak *appliancetest.Box) {
+	appliancetest.WithLoneSurvivor(t, testFeatures, func(t *testing.T, env *appliancetest.Env, mill, oak *appliancetest.Box) {
 		if err := mill.Circle().Inherit(t.Context(), nil, "anna", "a new password"); !errors.Is(err, circle.ErrNotLoneSurvivor) {
 			t.Fatalf("inheriting without naming the other house: %v", err)
 		}

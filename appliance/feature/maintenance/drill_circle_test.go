@@ -1,4 +1,6 @@
-package appliancetest_test
+//go:build !race || long
+
+package maintenance_test
 
 import (
 	"context"
@@ -12,7 +14,6 @@ import (
 	"redhen/appliance/feature/maintenance/drill"
 	"redhen/provision/ident"
 	"redhen/provision/testtier"
-	"redhen/raftnode/fsm/circlestate"
 )
 
 // seesOnline reports whether the observer considers the box with the given ID to be online.
@@ -40,15 +41,15 @@ func runDrill(t *testing.T, box *appliancetest.Box, house, keeper string) (drill
 // must be able to keep working locally. The house must come back automatically, and every box must
 // have the signed report.
 func TestDrill_SimulatesOutageAndReports(t *testing.T) {
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
-		mill := c.mill.ID()
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
+		mill := c.Mill.ID()
 		var localWriter sync.WaitGroup
 		localWriter.Go(func() {
-			c.WaitUntil("hill plays dead", time.Minute, func() bool { return !seesOnline(c.hill, mill) })
-			c.hill.MustWrite("carl", "/written at home.txt", []byte("at home"))
+			c.WaitUntil("hill plays dead", time.Minute, func() bool { return !seesOnline(c.Hill, mill) })
+			c.Hill.MustWrite("carl", "/written at home.txt", []byte("at home"))
 		})
 		start := time.Now()
-		r, stages, err := runDrill(t, c.mill, "Hill Top", "bert")
+		r, stages, err := runDrill(t, c.Mill, "Hill Top", "bert")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -65,45 +66,29 @@ func TestDrill_SimulatesOutageAndReports(t *testing.T) {
 			}
 		}
 		localWriter.Wait()
-		c.oak.WaitForFile("carl", "/written at home.txt", []byte("at home"), time.Minute)
+		c.Oak.WaitForFile("carl", "/written at home.txt", []byte("at home"), time.Minute)
 		for _, b := range c.Boxes() {
 			if last, ok := drillRunnerOf(b).LastReport(); !ok || !slices.Equal(last.Sig, r.Sig) {
 				t.Errorf("%s has not the report: %+v", b.Name, last)
 			}
-			if n := len(eventsOfKind(t, b, "fire-drill")); n != 1 {
+			if n := len(appliancetest.EventsOfKind(t, b, "fire-drill")); n != 1 {
 				t.Errorf("%s: %d rows in the diary", b.Name, n)
 			}
 		}
 		c.WaitForReplication(3, time.Minute)
-		_, _, err = runDrill(t, c.oak, "Hill Top", "ada")
+		_, _, err = runDrill(t, c.Oak, "Hill Top", "ada")
 		if refused, ok := errors.AsType[*drill.RefusedError](err); !ok || refused.BoxName != "hill" {
 			t.Errorf("again at once: %v", err)
 		}
 	})
 }
 
-// eventsOfKind returns the entries of the given kind in the event log of box b.
-func eventsOfKind(t *testing.T, b *appliancetest.Box, kind string) (rows []circlestate.Event) {
-	err := b.RaftNode().ViewCircleState(func(v circlestate.View) error {
-		for _, e := range v.Events(circlestate.MaxEvents) {
-			if e.Type == kind {
-				rows = append(rows, e)
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return rows
-}
-
 // TestDrill_EndsAutomatically checks that the silent house ends a drill without help, both when the
 // box that ordered the drill crashes and when the silent box itself restarts.
 func TestDrill_EndsAutomatically(t *testing.T) {
 	testtier.LongOnly(t)
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
-		mill, hill := c.mill.ID(), c.hill.ID()
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
+		mill, hill := c.Mill.ID(), c.Hill.ID()
 		startDrill := func(at *appliancetest.Box, house, keeper string) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
@@ -117,20 +102,20 @@ func TestDrill_EndsAutomatically(t *testing.T) {
 			}
 		}
 		start := time.Now()
-		startDrill(c.mill, "Hill Top", "bert")
-		c.mill.Crash()
-		c.WaitUntil("hill is back", 2*time.Minute, func() bool { return seesOnline(c.oak, hill) })
+		startDrill(c.Mill, "Hill Top", "bert")
+		c.Mill.Crash()
+		c.WaitUntil("hill is back", 2*time.Minute, func() bool { return seesOnline(c.Oak, hill) })
 		if took := time.Since(start); took < 50*time.Second || took > 100*time.Second {
 			t.Errorf("back after %v", took)
 		}
-		c.mill.Start()
+		c.Mill.Start()
 		c.WaitForReplication(3, 5*time.Minute)
 
 		start = time.Now()
-		startDrill(c.hill, "Mill Lane", "carl")
-		c.mill.Stop()
-		c.mill.Start()
-		c.WaitUntil("mill is back", time.Minute, func() bool { return seesOnline(c.oak, mill) })
+		startDrill(c.Hill, "Mill Lane", "carl")
+		c.Mill.Stop()
+		c.Mill.Start()
+		c.WaitUntil("mill is back", time.Minute, func() bool { return seesOnline(c.Oak, mill) })
 		if took := time.Since(start); took > 40*time.Second {
 			t.Errorf("after a restart it plays dead for %v", took)
 		}
@@ -142,33 +127,33 @@ func TestDrill_EndsAutomatically(t *testing.T) {
 // and while another house is offline.
 func TestDrill_RefusesInvalidRequests(t *testing.T) {
 	testtier.LongOnly(t)
-	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
-		if err := drillRunnerOf(c.hill).SetOutageConsent(t.Context(), false); err != nil {
+	appliancetest.WithThreeHouses(t, testFeatures, func(t *testing.T, c appliancetest.ThreeHouses) {
+		if err := drillRunnerOf(c.Hill).SetOutageConsent(t.Context(), false); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(5 * time.Second)
-		_, _, err := runDrill(t, c.mill, "Hill Top", "bert")
+		_, _, err := runDrill(t, c.Mill, "Hill Top", "bert")
 		if _, ok := errors.AsType[*drill.RefusedError](err); !ok {
 			t.Errorf("its keeper refuses: %v", err)
 		}
 		for what, want := range map[string]error{"Hill Farm": drill.ErrHouseNotFound, "Mill Lane": drill.ErrOwnHouse} {
-			if _, _, err := runDrill(t, c.mill, what, "bert"); !errors.Is(err, want) {
+			if _, _, err := runDrill(t, c.Mill, what, "bert"); !errors.Is(err, want) {
 				t.Errorf("%s: %v", what, err)
 			}
 		}
-		if _, err := drillRunnerOf(c.mill).Run(t.Context(), "Oak Street", "bert", "not the password", func(drill.Progress) {}); err == nil {
+		if _, err := drillRunnerOf(c.Mill).Run(t.Context(), "Oak Street", "bert", "not the password", func(drill.Progress) {}); err == nil {
 			t.Error("without the password")
 		}
-		if _, err := drillRunnerOf(c.mill).Run(t.Context(), "Oak Street", "zoe", appliancetest.PasswordFor("zoe"), func(drill.Progress) {}); err == nil {
+		if _, err := drillRunnerOf(c.Mill).Run(t.Context(), "Oak Street", "zoe", appliancetest.PasswordFor("zoe"), func(drill.Progress) {}); err == nil {
 			t.Error("by somebody who keeps no box")
 		}
-		hill := c.hill.ID()
-		c.hill.Stop()
-		c.WaitUntil("hill is away", time.Minute, func() bool { return !seesOnline(c.mill, hill) })
-		if _, _, err := runDrill(t, c.mill, "Oak Street", "bert"); !errors.Is(err, drill.ErrCircleDegraded) {
+		hill := c.Hill.ID()
+		c.Hill.Stop()
+		c.WaitUntil("hill is away", time.Minute, func() bool { return !seesOnline(c.Mill, hill) })
+		if _, _, err := runDrill(t, c.Mill, "Oak Street", "bert"); !errors.Is(err, drill.ErrCircleDegraded) {
 			t.Errorf("with a house away: %v", err)
 		}
-		if !seesOnline(c.mill, c.oak.ID()) || len(eventsOfKind(t, c.oak, "fire-drill")) != 0 {
+		if !seesOnline(c.Mill, c.Oak.ID()) || len(appliancetest.EventsOfKind(t, c.Oak, "fire-drill")) != 0 {
 			t.Error("something happened all the same")
 		}
 	})

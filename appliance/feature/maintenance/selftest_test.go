@@ -1,4 +1,6 @@
-package appliancetest_test
+//go:build !race || long
+
+package maintenance_test
 
 import (
 	"strings"

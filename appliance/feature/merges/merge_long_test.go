@@ -1,6 +1,6 @@
 //go:build long
 
-package appliancetest_test
+package merges_test
 
 import (
 	"errors"
@@ -9,6 +9,7 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/merges/circlemerge"
+	"redhen/appliance/feature/merges/mergestest"
 	"redhen/provision/p2p/p2ptest"
 )
 
@@ -16,9 +17,9 @@ import (
 // must agree for their own box. One box is off during the whole merge, has the only copy of a file,
 // and is declared lost before it returns. The file must survive.
 func TestMerge_CircleOfThreeHouses(t *testing.T) {
-	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
-		oak := startBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine())
-		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Ducks", "bert", w.Net.AddMachine())
+	appliancetest.WithWebEnv(t, testFeatures, func(t *testing.T, w *appliancetest.Env) {
+		oak := appliancetest.StartBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine())
+		mill := appliancetest.StartBoxWithCircle(w, "mill", "Mill Lane", "Ducks", "bert", w.Net.AddMachine())
 		hill, pond := w.StartBox("hill", "Hill Road", w.Net.AddMachine()), w.StartBox("pond", "Pond Way", w.Net.AddMachine())
 		hill.Join(mill, "carl")
 		pond.Join(mill, "dora")
@@ -37,10 +38,10 @@ func TestMerge_CircleOfThreeHouses(t *testing.T) {
 			v.Get("/").WantText("Your box won’t join the other circle unless you agree")
 			v.PostForm("/circle/joining/yes", "into", string(oak.Circle().Roster().Circle()), "password", appliancetest.PasswordFor(login)).WantText("You’ve agreed to the merge")
 		}
-		requestMerge(w, mill, oak, oak.CreateTicket(), "yes")
+		mergestest.RequestMerge(w, mill, oak, oak.CreateTicket(), "yes")
 		hill.LoggedInBrowser("carl").WaitForText("/circle/joining", "Hens has accepted").WantText("Keepers in their circle: The person ada", "Agree")
 		hill.LoggedInBrowser("carl").PostForm("/circle/joining/no").WantText("The person carl cancelled the merge")
-		requestMerge(w, mill, oak, oak.CreateTicket(), "yes")
+		mergestest.RequestMerge(w, mill, oak, oak.CreateTicket(), "yes")
 		agree(hill, "carl")
 		oak.Crash() // the approval of the merge must survive a crash and the expiry of the ten-minute invitation
 		oak.Start()
@@ -50,8 +51,8 @@ func TestMerge_CircleOfThreeHouses(t *testing.T) {
 			t.Fatalf("%d boxes without all keepers' word", n)
 		}
 		agree(hill, "dora")
-		restartIntoMergedCircle(w, mill, oak)
-		restartIntoMergedCircle(w, hill, oak)
+		mergestest.RestartIntoMergedCircle(w, mill, oak)
+		mergestest.RestartIntoMergedCircle(w, hill, oak)
 		w.WaitUntil("the box is given up", 2*time.Minute, func() bool {
 			_, err1 := oak.Circle().DeclareLost(t.Context(), "pond", "ada", appliancetest.PasswordFor("ada"))
 			_, err2 := oak.Circle().DeclareLost(t.Context(), "pond", "bert", appliancetest.PasswordFor("bert"))
@@ -63,7 +64,7 @@ func TestMerge_CircleOfThreeHouses(t *testing.T) {
 		w.WaitUntil("it is let in", time.Minute, func() bool {
 			return mill.Core().Rejoin.Approve(t.Context(), pond.ID()) == nil || hill.Core().Rejoin.Approve(t.Context(), pond.ID()) == nil
 		})
-		restartIntoMergedCircle(w, pond, oak)
+		mergestest.RestartIntoMergedCircle(w, pond, oak)
 		oak.WaitForFile("dora", "/alone.txt", []byte("waits in a journal"), 2*time.Minute)
 		w.WaitForReplication(3, 3*time.Minute)
 	})
@@ -72,10 +73,10 @@ func TestMerge_CircleOfThreeHouses(t *testing.T) {
 // TestMerge_KeeperCancelsAfterTimeout checks that a keeper can cancel a merge, and continue with
 // the circle as it was, after ten minutes without an answer from the other circle.
 func TestMerge_KeeperCancelsAfterTimeout(t *testing.T) {
-	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
-		oak := startBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine())
-		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Ducks", "bert", w.Net.AddMachine())
-		requestMerge(w, mill, oak, oak.CreateTicket(), "yes")
+	appliancetest.WithWebEnv(t, testFeatures, func(t *testing.T, w *appliancetest.Env) {
+		oak := appliancetest.StartBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine())
+		mill := appliancetest.StartBoxWithCircle(w, "mill", "Mill Lane", "Ducks", "bert", w.Net.AddMachine())
+		mergestest.RequestMerge(w, mill, oak, oak.CreateTicket(), "yes")
 		for mergeCoordinatorOf(mill).Status().Stage != circlemerge.StageTransferring {
 			time.Sleep(5 * time.Millisecond)
 		}
@@ -92,12 +93,12 @@ func TestMerge_KeeperCancelsAfterTimeout(t *testing.T) {
 // After the two sides merge again, she must have all the files. The box that moves is behind NAT,
 // so it must keep the other box's address across its restart.
 func TestMerge_ReunitesSplitCircle(t *testing.T) {
-	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
-		oak := startBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine())
+	appliancetest.WithWebEnv(t, testFeatures, func(t *testing.T, w *appliancetest.Env) {
+		oak := appliancetest.StartBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine())
 		mill := w.StartBox("mill", "Mill Lane", w.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
 		mill.Join(oak, "bert")
 		oak.AddAccount("zoe")
-		oak.MustWrite("zoe", "/before.jpg", randomBytes(1, 100_000))
+		oak.MustWrite("zoe", "/before.jpg", appliancetest.RandomBytes(1, 100_000))
 		w.WaitForReplication(2, 3*time.Minute)
 		bert := mill.LoggedInBrowser("bert")
 		bert.PostForm("/circle/part", "box", string(mill.ID()), "anyway", "yes", "password", appliancetest.PasswordFor("bert"))
@@ -107,17 +108,17 @@ func TestMerge_ReunitesSplitCircle(t *testing.T) {
 			return mill.Circle().Roster().Name() == "Ducks"
 		})
 		time.Sleep(30 * time.Second)
-		oak.MustWrite("zoe", "/hens.jpg", randomBytes(2, 100_000))
-		mill.MustWrite("zoe", "/ducks.jpg", randomBytes(3, 100_000))
+		oak.MustWrite("zoe", "/hens.jpg", appliancetest.RandomBytes(2, 100_000))
+		mill.MustWrite("zoe", "/ducks.jpg", appliancetest.RandomBytes(3, 100_000))
 
 		invite := oak.CreateTicket()
 		mill.LoggedInBrowser("bert").PostForm("/circle/join", "ticket", invite).WantText("These circles were previously split", "will be deleted in both", "Anyone who chose one of the two circles after the split will join the merged circle")
-		requestMerge(w, mill, oak, invite, "yes")
-		restartIntoMergedCircle(w, mill, oak)
-		mill.MustHaveFile("zoe", "/ducks.jpg", randomBytes(3, 100_000))
+		mergestest.RequestMerge(w, mill, oak, invite, "yes")
+		mergestest.RestartIntoMergedCircle(w, mill, oak)
+		mill.MustHaveFile("zoe", "/ducks.jpg", appliancetest.RandomBytes(3, 100_000))
 		for _, b := range []*appliancetest.Box{oak, mill} {
 			for i, path := range []string{"/before.jpg", "/hens.jpg", "/ducks.jpg"} {
-				b.WaitForFile("zoe", path, randomBytes(byte(i+1), 100_000), 2*time.Minute)
+				b.WaitForFile("zoe", path, appliancetest.RandomBytes(byte(i+1), 100_000), 2*time.Minute)
 			}
 		}
 		w.WaitForReplication(2, 3*time.Minute)

@@ -1,6 +1,6 @@
 //go:build long
 
-package servicehost_test
+package services_test
 
 import (
 	"crypto/rand"
@@ -9,7 +9,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -29,14 +28,11 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/sleep"
-	"redhen/provision/testtier"
 	"redhen/provision/testtier/testkit"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 )
-
-func TestMain(m *testing.M) { os.Exit(testtier.RunSimulations(m)) }
 
 // testEnv is a circle in which Ada manages the public service "notes".
 type testEnv struct {

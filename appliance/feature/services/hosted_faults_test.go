@@ -1,6 +1,6 @@
 //go:build long
 
-package servicehost_test
+package services_test
 
 import (
 	"context"

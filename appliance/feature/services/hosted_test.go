@@ -1,6 +1,6 @@
 //go:build long
 
-package servicehost_test
+package services_test
 
 import (
 	"bytes"
@@ -12,7 +12,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/core"
 	"redhen/appliance/feature/services"
@@ -47,7 +46,7 @@ func withHostedService(t *testing.T, houses int, fn func(*testing.T, hostedEnv))
 		e := hostedEnv{&testEnv{Env: newSimulation(t, appliancetest.Config{
 			EnableWebUI: true, NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond},
 			Features: func(b *appliancetest.Box) core.FeatureList {
-				return appliance.Features(appliance.Options{Services: services.Options{Machine: machines[b.Name]}})
+				return featuresWith(services.Options{Machine: machines[b.Name]})
 			},
 		})}, machines, program}
 		e.oak = e.StartBox("oak", "Oak Street", e.Net.AddMachine())

@@ -1,4 +1,6 @@
-package appliancetest_test
+//go:build !race || long
+
+package services_test
 
 import (
 	"crypto"
@@ -36,22 +38,16 @@ type oidcClient struct {
 	id, secret string
 }
 
-func newOIDCClient(v webCircleEnv, name string) oidcClient {
-	t, box := v.t, v.Boxes()[0]
+func newOIDCClient(v appliancetest.WebCircle, name string) oidcClient {
+	t, box := v.T, v.Boxes()[0]
 	v.WaitSettled()
-	anna := mustAccountID(t, box, "anna")
+	anna := appliancetest.MustAccountID(t, box, "anna")
 	_, err := servicesOf(box).Create(t.Context(), anna, name, service.Change{Audience: service.AudienceCircle, RedirectURIs: []string{wikiCallback}})
 	must(t, err)
 	secret, err := servicesOf(box).ResetClientSecret(t.Context(), anna, name)
 	must(t, err)
 	time.Sleep(15 * time.Second) // the other boxes receive the service and the signing key
 	return oidcClient{t, name, secret}
-}
-
-func newHTTPSSession(t *testing.T, box *appliancetest.Box) *appliancetest.Browser {
-	browser := box.NewBrowser()
-	browser.SimulateTLS = true
-	return browser
 }
 
 // encodePairs encodes alternating names and values. A later value replaces an earlier one.
@@ -115,12 +111,12 @@ func (c oidcClient) redeem(box *appliancetest.Box, code string, overrides ...str
 	if slices.Contains(overrides, "client_secret") {
 		return c.requestTokens(box, form)
 	}
-	return c.requestTokens(box, form, "Authorization", basicAuth(c.id, c.secret))
+	return c.requestTokens(box, form, "Authorization", appliancetest.BasicAuth(c.id, c.secret))
 }
 
 func (c oidcClient) requestTokens(box *appliancetest.Box, form string, header ...string) (r tokenResponse) {
 	header = append(header, "Content-Type", "application/x-www-form-urlencoded")
-	got := newHTTPSSession(c.t, box).Do("POST", oidc.TokenPath, strings.NewReader(form), header...)
+	got := appliancetest.NewHTTPSSession(c.t, box).Do("POST", oidc.TokenPath, strings.NewReader(form), header...)
 	if err := json.Unmarshal([]byte(got.Body), &r); err != nil || (got.StatusCode == http.StatusOK) != (r.Error == "") {
 		c.t.Errorf("token response: %d %s", got.StatusCode, got.Body)
 	}
@@ -140,7 +136,7 @@ func (c oidcClient) verify(box *appliancetest.Box, r tokenResponse) (claims map[
 		c.t.Fatalf("want an ID token, got %+v", r)
 	}
 	var set struct{ Keys []struct{ N, E string } }
-	must(c.t, json.Unmarshal([]byte(newHTTPSSession(c.t, box).Get(oidc.KeysPath).Body), &set))
+	must(c.t, json.Unmarshal([]byte(appliancetest.NewHTTPSSession(c.t, box).Get(oidc.KeysPath).Body), &set))
 	sum := sha256.Sum256([]byte(parts[0] + "." + parts[1]))
 	for _, k := range set.Keys {
 		key := &rsa.PublicKey{N: new(big.Int).SetBytes(decode(k.N)), E: int(new(big.Int).SetBytes(decode(k.E)).Int64())}
@@ -152,7 +148,7 @@ func (c oidcClient) verify(box *appliancetest.Box, r tokenResponse) (claims map[
 }
 
 func (c oidcClient) userInfo(box *appliancetest.Box, accessToken string) pagetest.Response {
-	return newHTTPSSession(c.t, box).Do("GET", oidc.UserInfoPath, nil, "Authorization", "Bearer "+accessToken)
+	return appliancetest.NewHTTPSSession(c.t, box).Do("GET", oidc.UserInfoPath, nil, "Authorization", "Bearer "+accessToken)
 }
 
 func (c oidcClient) wantError(what, got, want string) {
@@ -164,8 +160,8 @@ func (c oidcClient) wantError(what, got, want string) {
 
 func TestOIDC_WorksAcrossHouses(t *testing.T) {
 	testtier.LongOnly(t)
-	withWebCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		wiki, robin := newOIDCClient(v, "wiki"), newHTTPSSession(v.t, boxes[0])
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna", "bela", "cleo"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		wiki, robin := newOIDCClient(v, "wiki"), appliancetest.NewHTTPSSession(v.T, boxes[0])
 		wiki.checkTokenAtAnotherHouse(robin, boxes[1], boxes[2])
 		wiki.checkOneRedemptionWins(robin, boxes)
 		wiki.checkTheftReplacesKey(v, robin)
@@ -177,7 +173,7 @@ func (c oidcClient) checkTokenAtAnotherHouse(robin *appliancetest.Browser, token
 	wrongAccount := submitLogin(robin, c.authorize(robin, "nonce", "n-1", "scope", "openid profile email groups"), "bela")
 	consent := switchAccount(robin, wrongAccount, "robin").WantText("Log in to “wiki”?", "run by The person anna")
 	tokens := c.redeem(tokenBox, c.callback(submitConsent(robin, consent), "code"))
-	got, id := c.verify(keysBox, tokens), string(mustAccountID(c.t, tokenBox, "robin"))
+	got, id := c.verify(keysBox, tokens), string(appliancetest.MustAccountID(c.t, tokenBox, "robin"))
 	now := float64(time.Now().Unix())
 	want := map[string]any{
 		"iss": appliancetest.OIDCIssuer, "aud": "wiki", "nonce": "n-1", "sid": got["sid"], "iat": now, "exp": now + 600, "auth_time": now,
@@ -199,7 +195,7 @@ func (c oidcClient) checkOneRedemptionWins(robin *appliancetest.Browser, boxes [
 	}
 }
 
-func (c oidcClient) checkTheftReplacesKey(v webCircleEnv, robin *appliancetest.Browser) {
+func (c oidcClient) checkTheftReplacesKey(v appliancetest.WebCircle, robin *appliancetest.Browser) {
 	mill, oak, elm := v.Boxes()[0], v.Boxes()[1], v.Boxes()[2]
 	robin.TargetBox = elm
 	old := c.redeem(oak, c.callback(c.authorize(robin), "code"))
@@ -207,7 +203,7 @@ func (c oidcClient) checkTheftReplacesKey(v webCircleEnv, robin *appliancetest.B
 		_, err := mill.Circle().DeclareStolen(c.t.Context(), "elm", "", keeper, appliancetest.PasswordFor(keeper))
 		must(c.t, err)
 	}
-	v.WaitUntil("mill knows of the theft", time.Minute, func() bool { return !isActiveMember(c.t, mill, elm.ID()) })
+	v.WaitUntil("mill knows of the theft", time.Minute, func() bool { return !appliancetest.IsActiveMember(c.t, mill, elm.ID()) })
 	if c.verify(mill, old) != nil {
 		c.t.Error("the key that the stolen box knows is still published")
 	}
@@ -231,8 +227,8 @@ func (c oidcClient) checkLoginWithoutMajority(robin *appliancetest.Browser, lost
 }
 
 func TestOIDC_FollowsTheProtocol(t *testing.T) {
-	withWebCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		wiki, robin := newOIDCClient(v, "wiki"), newHTTPSSession(v.t, boxes[0])
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		wiki, robin := newOIDCClient(v, "wiki"), appliancetest.NewHTTPSSession(v.T, boxes[0])
 		robin.Get(oidc.DiscoveryPath).WantText(`"token_endpoint":"https://hens.test/oidc/token"`)
 		boxes[0].NewBrowser().Get(oidc.DiscoveryPath).WantText("only over HTTPS")
 		wiki.checkPromptAndMaxAge(robin)
@@ -326,7 +322,7 @@ func (c oidcClient) checkTokenErrors(robin *appliancetest.Browser, other oidcCli
 func (c oidcClient) checkRevocation(robin *appliancetest.Browser) {
 	box := robin.TargetBox
 	token := c.redeem(box, c.callback(c.authorize(robin), "code")).AccessToken
-	must(c.t, servicesOf(box).Update(c.t.Context(), mustAccountID(c.t, box, "anna"), c.id, service.Change{Audience: service.AudienceManagers}))
+	must(c.t, servicesOf(box).Update(c.t.Context(), appliancetest.MustAccountID(c.t, box, "anna"), c.id, service.Change{Audience: service.AudienceManagers}))
 	c.userInfo(box, token).WantText("invalid_token")
 	c.authorize(robin).WantText("@oidc.denied.text")
 	c.wantError("not a manager", c.callback(c.authorize(robin, "prompt", "none"), "error"), "access_denied")

@@ -1,4 +1,6 @@
-package appliancetest_test
+//go:build !race || long
+
+package services_test
 
 import (
 	"fmt"
@@ -12,6 +14,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/merges/mergestest"
 	"redhen/appliance/feature/services/email"
 	"redhen/appliance/feature/services/oidc"
 	"redhen/appliance/feature/services/service"
@@ -22,20 +25,20 @@ import (
 )
 
 // newPublicClient returns a client without a secret.
-func newPublicClient(v webCircleEnv, name string) oidcClient {
+func newPublicClient(v appliancetest.WebCircle, name string) oidcClient {
 	c := newOIDCClient(v, name)
 	c.update(v.Boxes()[0], service.Change{ClientType: service.ClientPublic})
 	time.Sleep(time.Second)
-	return oidcClient{v.t, name, ""}
+	return oidcClient{v.T, name, ""}
 }
 
 func (c oidcClient) update(box *appliancetest.Box, change service.Change) {
 	c.t.Helper()
-	must(c.t, servicesOf(box).Update(c.t.Context(), mustAccountID(c.t, box, "anna"), c.id, change))
+	must(c.t, servicesOf(box).Update(c.t.Context(), appliancetest.MustAccountID(c.t, box, "anna"), c.id, change))
 }
 
 func loggedInSession(t *testing.T, box *appliancetest.Box, login string) *appliancetest.Browser {
-	s := newHTTPSSession(t, box)
+	s := appliancetest.NewHTTPSSession(t, box)
 	s.PostWithPassword("/login", login, "login", login)
 	return s
 }
@@ -84,9 +87,9 @@ func (c oidcClient) logOut(s *appliancetest.Browser, pairs ...string) pagetest.R
 
 func TestOIDC_TokensEndAtEveryHouse(t *testing.T) {
 	testtier.LongOnly(t)
-	withWebCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, mill := v.t, boxes[0]
-		ctx, anna, wiki, robin := t.Context(), mustAccountID(t, mill, "anna"), newOIDCClient(v, "wiki"), loggedInSession(t, mill, "robin")
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna", "bela", "cleo"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, mill := v.T, boxes[0]
+		ctx, anna, wiki, robin := t.Context(), appliancetest.MustAccountID(t, mill, "anna"), newOIDCClient(v, "wiki"), loggedInSession(t, mill, "robin")
 		managers := wiki.logIn(loggedInSession(t, mill, "anna"))
 		for _, step := range []struct {
 			name string
@@ -102,7 +105,7 @@ func TestOIDC_TokensEndAtEveryHouse(t *testing.T) {
 				wiki.mustRefresh("a manager's token", mill, managers)
 			}},
 			{"revocation", func(r tokenResponse) {
-				newHTTPSSession(t, boxes[1]).PostForm(oidc.RevokePath, "token", r.RefreshToken, "client_id", "wiki", "client_secret", wiki.secret).WantStatus(200)
+				appliancetest.NewHTTPSSession(t, boxes[1]).PostForm(oidc.RevokePath, "token", r.RefreshToken, "client_id", "wiki", "client_secret", wiki.secret).WantStatus(200)
 			}},
 			{"a new secret", func(tokenResponse) {
 				var err error
@@ -124,7 +127,7 @@ func TestOIDC_TokensEndAtEveryHouse(t *testing.T) {
 					must(t, err)
 				}
 				boxes = boxes[:2]
-				v.WaitUntil("mill knows of the theft", time.Minute, func() bool { return !isActiveMember(t, mill, v.Boxes()[2].ID()) })
+				v.WaitUntil("mill knows of the theft", time.Minute, func() bool { return !appliancetest.IsActiveMember(t, mill, v.Boxes()[2].ID()) })
 				time.Sleep(30 * time.Second) // the circle has a new key
 			}},
 			{"removing the person", func(tokenResponse) { must(t, mill.Circle().RemoveAccount(ctx, "robin")) }},
@@ -138,8 +141,8 @@ func TestOIDC_TokensEndAtEveryHouse(t *testing.T) {
 
 func TestOIDC_RefreshSurvivesFireAndTakeover(t *testing.T) {
 	testtier.LongOnly(t)
-	withWebCircle(t, []string{"anna", "bela"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, mill, oak := v.t, boxes[0], boxes[1]
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna", "bela"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, mill, oak := v.T, boxes[0], boxes[1]
 		wiki, app, robin := newOIDCClient(v, "wiki"), newPublicClient(v, "app"), loggedInSession(t, mill, "robin")
 		first := app.logIn(robin)
 		second := app.mustRefresh("the first use", mill, first)
@@ -166,27 +169,27 @@ func TestOIDC_RefreshSurvivesFireAndTakeover(t *testing.T) {
 
 func TestOIDC_TokensEndWithSplit(t *testing.T) {
 	testtier.LongOnly(t)
-	withWebCircle(t, []string{"anna", "bela"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna", "bela"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
 		wiki, stays, leaves := newOIDCClient(v, "wiki"), boxes[0], boxes[1]
-		tokens := wiki.logIn(loggedInSession(v.t, stays, "anna"))
+		tokens := wiki.logIn(loggedInSession(v.T, stays, "anna"))
 		bela := leaves.LoggedInBrowser("bela")
 		bela.PostWithPassword("/circle/part", "bela", "box", string(leaves.ID()), "anyway", "yes")
 		bela.WaitForText("/box/out", "@out.own")
 		bela.PostWithPassword("/box/out/own", "bela", "circle", "Ducks")
 		time.Sleep(time.Minute)
 		wiki.wantEnded("a split", tokens, boxes...)
-		requestMerge(v.Env, leaves, stays, stays.CreateTicket(), "yes")
-		restartIntoMergedCircle(v.Env, leaves, stays)
+		mergestest.RequestMerge(v.Env, leaves, stays, stays.CreateTicket(), "yes")
+		mergestest.RestartIntoMergedCircle(v.Env, leaves, stays)
 		time.Sleep(time.Minute)
 		wiki.wantEnded("a reunion", tokens, boxes...)
-		wiki.mustRefresh("a login after the reunion", leaves, wiki.logIn(loggedInSession(v.t, stays, "anna")))
+		wiki.mustRefresh("a login after the reunion", leaves, wiki.logIn(loggedInSession(v.T, stays, "anna")))
 	})
 }
 
 func TestOIDC_ScopesAppsAndLogout(t *testing.T) {
 	testtier.LongOnly(t)
-	withWebCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		wiki, app, robin := newOIDCClient(v, "wiki"), newPublicClient(v, "app"), loggedInSession(v.t, boxes[0], "robin")
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		wiki, app, robin := newOIDCClient(v, "wiki"), newPublicClient(v, "app"), loggedInSession(v.T, boxes[0], "robin")
 		wiki.checkScopes(robin)
 		wiki.checkOlderService(robin)
 		wiki.checkIDTokenHint(robin, app)
@@ -196,7 +199,7 @@ func TestOIDC_ScopesAppsAndLogout(t *testing.T) {
 			for _, method := range []string{"OPTIONS", "GET"} {
 				got := robin.Do(method, path, nil, "Origin", "https://app.example").Header.Get("Access-Control-Allow-Origin")
 				if (got == "*") == (path == oidc.AuthorizePath) {
-					v.t.Errorf("%s %s allows the origin %q", method, path, got)
+					v.T.Errorf("%s %s allows the origin %q", method, path, got)
 				}
 			}
 		}
@@ -250,7 +253,7 @@ func (c oidcClient) checkOlderService(robin *appliancetest.Browser) {
 	must(c.t, err)
 	c.wantClaims(box, c.refresh(box, c.logIn(robin)), "sub name preferred_username email email_verified groups")
 
-	_, session, err := box.Authenticator().IssueSession(mustAccountID(c.t, box, "robin"))
+	_, session, err := box.Authenticator().IssueSession(appliancetest.MustAccountID(c.t, box, "robin"))
 	must(c.t, err)
 	ticket, err := box.Authenticator().IssueScopedTicket(session, fmt.Sprintf("oidc userinfo %d", uint64(s.ID)))
 	must(c.t, err)
@@ -314,12 +317,12 @@ func (c oidcClient) checkLogout(robin *appliancetest.Browser, other oidcClient) 
 func TestOIDC_RealEmailAddress(t *testing.T) {
 	testtier.LongOnly(t)
 	synctest.Test(t, func(t *testing.T) {
-		server := &fakeMailServer{}
-		v := webCircleEnv{newSimulation(t, appliancetest.Config{EnableWebUI: true, SendMail: server.send}), t}
-		box := startBoxWithCircle(v.Env, "mill", "Mill Lane", "Henhouse", "anna", v.Net.AddMachine())
+		server := &appliancetest.FakeMailServer{}
+		v := appliancetest.WebCircle{newSimulation(t, appliancetest.Config{EnableWebUI: true, SendMail: server.Send}), t}
+		box := appliancetest.StartBoxWithCircle(v.Env, "mill", "Mill Lane", "Henhouse", "anna", v.Net.AddMachine())
 		box.AddAccount("robin")
 		wiki, forum, robin, anna := newOIDCClient(v, "wiki"), newOIDCClient(v, "forum"), loggedInSession(t, box, "robin"), loggedInSession(t, box, "anna")
-		placeholder := string(mustAccountID(t, box, "robin")) + "@hens.test"
+		placeholder := string(appliancetest.MustAccountID(t, box, "robin")) + "@hens.test"
 		wantAddress := func(c oidcClient, want string) {
 			t.Helper()
 			c.userInfo(box, c.logIn(robin, "scope", "openid email").AccessToken).WantText(`"email":"` + want + `","email_verified":true`)
@@ -328,17 +331,17 @@ func TestOIDC_RealEmailAddress(t *testing.T) {
 			return s.PostForm("/me/services", "service", name, "mail", address)
 		}
 		lastLink := func() string {
-			all := server.emailsTo("robin")
+			all := server.EmailsTo("robin")
 			_, link, _ := strings.Cut(strings.TrimSpace(all[len(all)-1].Text), appliancetest.OIDCIssuer)
 			return link
 		}
 
 		robin.Get("/me/services").WantText("@oidc.email.no-server")
 		share(robin, "wiki", "robin@example.org").WantStatus(422).WantText("@activity.email.no-server")
-		must(t, box.Core().Alerts.SetMailServer(t.Context(), mustAccountID(t, box, "anna"), mail.Server{Host: "smtp.example.org", FromAddress: "box@example.org"}))
+		must(t, box.Core().Alerts.SetMailServer(t.Context(), appliancetest.MustAccountID(t, box, "anna"), mail.Server{Host: "smtp.example.org", FromAddress: "box@example.org"}))
 		for address, want := range map[string]string{
 			"robin": "@tell.wrong.address", "röbin@example.org": "@tell.wrong.address", "anna@HENS.test.": "@tell.wrong.address", "anna@HENS.test": "@oidc.email.reserved",
-			"a@wiki.hens.test": "@oidc.email.reserved", string(mustAccountID(t, box, "anna")) + "@former.example": "@oidc.email.reserved",
+			"a@wiki.hens.test": "@oidc.email.reserved", string(appliancetest.MustAccountID(t, box, "anna")) + "@former.example": "@oidc.email.reserved",
 		} {
 			share(robin, "wiki", address).WantText(want)
 		}
@@ -361,7 +364,7 @@ func TestOIDC_RealEmailAddress(t *testing.T) {
 
 		time.Sleep(email.LinkLifetime)
 		robin.Get(link).WantText("@oidc.email.expired")
-		server.setDown(true)
+		server.SetDown(true)
 		for range 5 {
 			share(robin, "wiki", "other@example.org").WantText("@oidc.email.failed")
 		}

@@ -1,6 +1,6 @@
 //go:build long
 
-package appliancetest_test
+package services_test
 
 import (
 	"archive/tar"
@@ -15,7 +15,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/core"
 	"redhen/appliance/feature/services"
@@ -25,6 +24,7 @@ import (
 	"redhen/appliance/feature/services/image/imagetest"
 	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/serviceapi"
+	"redhen/appliance/feature/services/servicestest"
 	"redhen/appliance/feature/services/snapshot"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page/pagetest"
@@ -50,7 +50,7 @@ func withProgramCircle(t *testing.T, fn func(*testing.T, programEnv)) {
 		e := programEnv{Env: newSimulation(t, appliancetest.Config{
 			EnableWebUI: true, NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond},
 			Features: func(b *appliancetest.Box) core.FeatureList {
-				return appliance.Features(appliance.Options{Services: services.Options{Machine: machines[b.Name]}})
+				return featuresWith(services.Options{Machine: machines[b.Name]})
 			},
 		})}
 		e.mill, e.oak = e.StartBox("mill", "Mill Lane", e.Net.AddMachine()), e.StartBox("oak", "Oak Lane", e.Net.AddMachine())
@@ -155,25 +155,25 @@ func TestProgramPages_InstallOperateAndGoBack(t *testing.T) {
 
 func TestProgramPages_RefuseADownloadThatCouldFillTheDisk(t *testing.T) {
 	withProgramCircle(t, func(t *testing.T, e programEnv) {
-		anna := mustAccountID(t, e.mill, "anna")
-		h := createHostedRecords(t, e.mill, anna, "notes")
-		must(t, h.edit(e.mill, func(p *circlestate.Program) { p.DiskMiB = 1024 }))
-		must(t, h.saveSnapshot(h.store(e.mill), "data"))
+		anna := appliancetest.MustAccountID(t, e.mill, "anna")
+		h := servicestest.CreateHostedRecords(t, e.mill, anna, "notes")
+		must(t, h.Edit(e.mill, func(p *circlestate.Program) { p.DiskMiB = 1024 }))
+		must(t, h.SaveSnapshot(h.Store(e.mill), "data"))
 		e.anna.Get("/services/notes/data").WantStatus(200)
 		e.mill.Stop()
 		e.mill.FreeSpace = func() (int64, error) { return facts.DiskReserveBytes + 512<<20, nil }
 		e.mill.Start()
 		e.mill.LoggedInBrowser("anna").Get("/services/notes/data").WantText("@program.error.no-room")
-		user := newDataUser(t, e.mill, "anna")
-		path := user.call("GET /v1/spaces/notes/tree?path=/program", "").Matches(`"path": ?"([^"]+)",\s*"name": ?"data.tar"`)[0]
-		user.call("GET /v1/spaces/notes/file?path="+path, "").WantStatus(409).WantHTML("no-room")
+		user := appliancetest.NewAPIUser(t, e.mill, "anna")
+		path := user.Call("GET /v1/spaces/notes/tree?path=/program", "").Matches(`"path": ?"([^"]+)",\s*"name": ?"data.tar"`)[0]
+		user.Call("GET /v1/spaces/notes/file?path="+path, "").WantStatus(409).WantHTML("no-room")
 	})
 }
 
 func TestProgramPages_OutdatedSettingsFormChangesNothing(t *testing.T) {
 	withProgramCircle(t, func(t *testing.T, e programEnv) {
 		const path, save = "/services/notes/settings", "@program.update.button"
-		createHostedRecords(t, e.mill, mustAccountID(t, e.mill, "anna"), "notes")
+		servicestest.CreateHostedRecords(t, e.mill, appliancetest.MustAccountID(t, e.mill, "anna"), "notes")
 		outdated := e.anna.Get(path)
 		e.anna.Get(path).Submit(save, "env", "COLOUR=brown").WantText("@services.saved")
 		current := outdated.Submit(save, "port", "8123").WantText("@program.error.changed").WantHTML("COLOUR=brown")
@@ -188,7 +188,7 @@ func TestProgramPages_LoserOfTwoInstallationsChangesNothing(t *testing.T) {
 	withProgramCircle(t, func(t *testing.T, e programEnv) {
 		prepare := func(audience string) api.Job[serviceapi.ProgramProgress] {
 			r := serviceapi.ProgramRequest{Service: "notes", As: "anna", Audience: audience}
-			return atSocket(t, e.mill, serviceapi.UploadProgram.Job(), serviceapi.NewUploadProgramRequest(r, bytes.NewReader(archive)))
+			return appliancetest.AtSocket(t, e.mill, serviceapi.UploadProgram.Job(), serviceapi.NewUploadProgramRequest(r, bytes.NewReader(archive)))
 		}
 		winner, loser := prepare("managers"), prepare("public")
 		_, err := winner(t.Context(), func(serviceapi.ProgramProgress) {})
@@ -207,26 +207,26 @@ func TestProgramPages_LoserOfTwoInstallationsChangesNothing(t *testing.T) {
 }
 
 func TestPrograms_UnusedImagesAreDeletedWithoutARun(t *testing.T) {
-	withDatedCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, box := v.t, boxes[0]
-		h := createHostedRecords(t, box, mustAccountID(t, box, "anna"), "notes")
+	appliancetest.WithDatedCircle(t, testFeatures, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, box := v.T, boxes[0]
+		h := servicestest.CreateHostedRecords(t, box, appliancetest.MustAccountID(t, box, "anna"), "notes")
 		digests := map[string]string{}
 		for _, name := range []string{"earlier", "current", "unused"} {
 			archive := imagetest.Archive(t, notesImage(t, "amd64", name))
-			digests[name] = testkit.Value(image.Import(t.Context(), h.store(box), bytes.NewReader(archive), t.TempDir(), image.Options{})).Digest
+			digests[name] = testkit.Value(image.Import(t.Context(), h.Store(box), bytes.NewReader(archive), t.TempDir(), image.Options{})).Digest
 		}
 		dir := t.TempDir()
-		replica := snapshot.Open(h.store(box), snapshot.Dir{Path: dir + "/volumes", SpoolDir: dir, Sync: func() error { return nil }})
+		replica := snapshot.Open(h.Store(box), snapshot.Dir{Path: dir + "/volumes", SpoolDir: dir, Sync: func() error { return nil }})
 		defer replica.Close()
 		must(t, errors.Join(replica.CatchUp(t.Context()), replica.MarkDirty()))
-		testkit.Value(replica.Save(t.Context(), h.store(box), nil, snapshot.Label{Settings: wire.MustMarshal(circlestate.Program{Image: digests["earlier"]})}))
-		must(t, h.edit(box, func(p *circlestate.Program) { p.Image, p.IsStopped = digests["current"], true }))
+		testkit.Value(replica.Save(t.Context(), h.Store(box), nil, snapshot.Label{Settings: wire.MustMarshal(circlestate.Program{Image: digests["earlier"]})}))
+		must(t, h.Edit(box, func(p *circlestate.Program) { p.Image, p.IsStopped = digests["current"], true }))
 		box.Stop()
 		time.Sleep(25 * time.Hour)
 		box.Start()
 		time.Sleep(11 * time.Minute)
 		for name, digest := range digests {
-			if _, err := image.Load(t.Context(), h.store(box), digest); (err != nil) != (name == "unused") {
+			if _, err := image.Load(t.Context(), h.Store(box), digest); (err != nil) != (name == "unused") {
 				t.Errorf("the %s image: %v", name, err)
 			}
 		}
@@ -311,7 +311,7 @@ func TestProgramPages_RefuseWithoutLeavingAService(t *testing.T) {
 		// Ben has the socket of his box, and acts in Anna's name.
 		e.WaitSettled()
 		stop := serviceapi.ProgramRequest{Service: "notes", IsUpdate: true, As: "anna", ProgramSettings: service.ProgramSettings{IsStopped: new(true)}}
-		_, err = atSocket(t, e.oak, serviceapi.InstallProgram.Job(), stop)(t.Context(), func(serviceapi.ProgramProgress) {})
+		_, err = appliancetest.AtSocket(t, e.oak, serviceapi.InstallProgram.Job(), stop)(t.Context(), func(serviceapi.ProgramProgress) {})
 		testkit.Must(t, err)
 		e.anna.WaitForText("/", "@audit.program")
 	})

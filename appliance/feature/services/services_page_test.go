@@ -1,4 +1,6 @@
-package appliancetest_test
+//go:build !race || long
+
+package services_test
 
 import (
 	"errors"
@@ -9,9 +11,9 @@ import (
 )
 
 func TestServicesPage_ManagesSettingsAndCredentials(t *testing.T) {
-	withWebCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
 		const path = "/services/wiki"
-		t, box := v.t, boxes[0]
+		t, box := v.T, boxes[0]
 		v.WaitSettled()
 		anna, robin := box.LoggedInBrowser("anna"), box.LoggedInBrowser("robin")
 		anna.Get("/advanced").WantHTML(`href="/services"`)

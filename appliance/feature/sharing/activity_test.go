@@ -1,4 +1,6 @@
-package appliancetest_test
+//go:build !race || long
+
+package sharing_test
 
 import (
 	"encoding/json"
@@ -26,8 +28,8 @@ import (
 // activityEnv is a circle of Ada, Bert and Carl, in which Ada shares the album "Summer" with Bert.
 // The album has one photo, /1.jpg.
 type activityEnv struct {
-	webCircleEnv
-	fakeMailServer
+	appliancetest.WebCircle
+	appliancetest.FakeMailServer
 	album album.Album
 }
 
@@ -36,7 +38,7 @@ func withActivityCircle(t *testing.T, fn func(c *activityEnv, boxes []*appliance
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(time.Date(2030, 6, 1, 17, 56, 0, 0, time.Local)))
 		c := &activityEnv{}
-		c.webCircleEnv = webCircleEnv{newSimulation(t, appliancetest.Config{EnableWebUI: true, SendMail: c.send}), t}
+		c.WebCircle = appliancetest.WebCircle{newSimulation(t, appliancetest.Config{EnableWebUI: true, SendMail: c.Send}), t}
 		for i, keeper := range []string{"ada", "bert", "carl"} {
 			if b := c.StartBox(keeper+"s", keeper+" street", c.Net.AddMachine()); i == 0 {
 				b.CreateCircle("Henhouse", keeper)
@@ -47,8 +49,8 @@ func withActivityCircle(t *testing.T, fn func(c *activityEnv, boxes []*appliance
 		first := c.Boxes()[0]
 		c.WaitSettled()
 		var err error
-		c.album, err = albumsOf(first).CreateAlbum(t.Context(), mustAccountID(t, first, "ada"), album.CreateOptions{
-			Title: "Summer", Members: []circlestate.SpaceMember{{Account: mustAccountID(t, first, "bert"), Permission: circlestate.PermissionManage}},
+		c.album, err = albumsOf(first).CreateAlbum(t.Context(), appliancetest.MustAccountID(t, first, "ada"), album.CreateOptions{
+			Title: "Summer", Members: []circlestate.SpaceMember{{Account: appliancetest.MustAccountID(t, first, "bert"), Permission: circlestate.PermissionManage}},
 		})
 		must(t, err)
 		c.WaitForReplication(3, 5*time.Minute)
@@ -58,34 +60,34 @@ func withActivityCircle(t *testing.T, fn func(c *activityEnv, boxes []*appliance
 }
 
 func (e *activityEnv) addPhoto(b *appliancetest.Box, login string, n int) {
-	fs, err := albumsOf(b).UserFS(mustAccountID(e.t, b, login), e.album.SpaceName)
-	must(e.t, err)
-	_, err = fs.Put(e.t.Context(), fmt.Sprintf("/%d.jpg", n), strings.NewReader(string(phototest.Photo{ColourSeed: n}.JPEG())), space.PutOptions{})
-	must(e.t, err)
+	fs, err := albumsOf(b).UserFS(appliancetest.MustAccountID(e.T, b, login), e.album.SpaceName)
+	must(e.T, err)
+	_, err = fs.Put(e.T.Context(), fmt.Sprintf("/%d.jpg", n), strings.NewReader(string(phototest.Photo{ColourSeed: n}.JPEG())), space.PutOptions{})
+	must(e.T, err)
 }
 
 func (e *activityEnv) reactions(b *appliancetest.Box, login string) album.FileReactions {
-	r, err := album.NewReactionStore(albumsOf(b), time.Now).ForFile(e.t.Context(), mustAccountID(e.t, b, login), e.album.SpaceName, "/1.jpg")
-	must(e.t, err)
+	r, err := album.NewReactionStore(albumsOf(b), time.Now).ForFile(e.T.Context(), appliancetest.MustAccountID(e.T, b, login), e.album.SpaceName, "/1.jpg")
+	must(e.T, err)
 	return r
 }
 
 func (e *activityEnv) comment(b *appliancetest.Box, login, text string) {
-	must(e.t, e.reactions(b, login).AddComment(e.t.Context(), text, time.Now()))
+	must(e.T, e.reactions(b, login).AddComment(e.T.Context(), text, time.Now()))
 }
 
 // wantDot lets the boxes catch up, and then checks the Shared tab's dot on the first page loaded.
 func (e *activityEnv) wantDot(s *appliancetest.Browser, want bool) {
-	e.t.Helper()
+	e.T.Helper()
 	time.Sleep(3 * time.Second)
 	if got := strings.Contains(s.Get("/more").Text(), "(new activity)"); got != want {
-		e.t.Fatalf("the dot is shown: %v, want %v", got, want)
+		e.T.Fatalf("the dot is shown: %v, want %v", got, want)
 	}
 }
 
 func TestActivity_FollowsAlbumsAcrossHouses(t *testing.T) {
 	withActivityCircle(t, func(c *activityEnv, boxes []*appliancetest.Box) {
-		t, ctx := c.t, c.t.Context()
+		t, ctx := c.T, c.T.Context()
 		ada, adaElsewhere, carl := boxes[0].LoggedInBrowser("ada"), boxes[1].LoggedInBrowser("ada"), boxes[2].LoggedInBrowser("carl")
 		carl.Get("/shared").WantText("@sharedtab.none", "@albums.new", "@links.ask")
 		ada.Get("/shared").WantText("No activity yet", "Summer")
@@ -107,7 +109,7 @@ func TestActivity_FollowsAlbumsAcrossHouses(t *testing.T) {
 		boxes[1].Machine.SetUnplugged(true)
 		time.Sleep(10 * time.Second)
 		c.comment(boxes[1], "bert", "Late")
-		must(t, albumsOf(boxes[0]).SetMemberPermission(ctx, mustAccountID(t, boxes[0], "bert"), c.album.SpaceName, circlestate.SpaceMember{Account: mustAccountID(t, boxes[0], "carl"), Permission: circlestate.PermissionView}))
+		must(t, albumsOf(boxes[0]).SetMemberPermission(ctx, appliancetest.MustAccountID(t, boxes[0], "bert"), c.album.SpaceName, circlestate.SpaceMember{Account: appliancetest.MustAccountID(t, boxes[0], "carl"), Permission: circlestate.PermissionView}))
 		c.wantDot(carl, true)
 		carl.Get("/shared/activity").WantText("@activity.shared.album|name=bert|title=Summer")
 		c.comment(boxes[2], "carl", "Early")
@@ -121,11 +123,11 @@ func TestActivity_FollowsAlbumsAcrossHouses(t *testing.T) {
 		must(t, err)
 		must(t, c.reactions(boxes[0], "ada").DeleteComment(ctx, list.Comments[0].ID))
 		ada.Get("/shared/activity").WantNo("Nice")
-		must(t, albumsOf(boxes[2]).Leave(ctx, mustAccountID(t, boxes[2], "carl"), c.album.SpaceName))
+		must(t, albumsOf(boxes[2]).Leave(ctx, appliancetest.MustAccountID(t, boxes[2], "carl"), c.album.SpaceName))
 		c.wantDot(carl, false)
 		carl.Get("/shared/activity").WantNo("Summer")
 
-		link, err := shareLinksOf(boxes[0]).Create(ctx, mustAccountID(t, boxes[0], "ada"), sharelink.CreateOptions{Space: c.album.SpaceName, Path: "/", Settings: sharelink.Settings{AllowUpload: true}})
+		link, err := shareLinksOf(boxes[0]).Create(ctx, appliancetest.MustAccountID(t, boxes[0], "ada"), sharelink.CreateOptions{Space: c.album.SpaceName, Path: "/", Settings: sharelink.Settings{AllowUpload: true}})
 		must(t, err)
 		key, _ := shareLinksOf(boxes[0]).URLKey(link)
 		visit, err := shareLinksOf(boxes[0]).Open(ctx, key)
@@ -155,7 +157,7 @@ func TestActivity_ShownAtBoxWithoutReplica(t *testing.T) {
 		fourth.Join(boxes[0], "dora")
 		c.WaitForReplication(3, 5*time.Minute)
 		if slices.ContainsFunc(fourth.NodeStatus().Shards, func(s raftnode.ShardStatus) bool { return s.Shard == c.album.ID }) {
-			c.t.Fatal("the fourth box has a replica of the album")
+			c.T.Fatal("the fourth box has a replica of the album")
 		}
 		bert := fourth.LoggedInBrowser("bert")
 		bert.Get("/shared").WantText("@activity.added.photos.one|name=New: The person ada")
@@ -170,7 +172,7 @@ func TestActivity_ShownAtBoxWithoutReplica(t *testing.T) {
 		time.Sleep(15 * time.Second)
 		start := time.Now()
 		if bert.Get("/more").WantText("@nav.unread"); time.Since(start) > 0 {
-			c.t.Errorf("the page waited %v for spaces that are unreachable", time.Since(start))
+			c.T.Errorf("the page waited %v for spaces that are unreachable", time.Since(start))
 		}
 		bert.Get("/shared").WantText("Far away")
 	})
@@ -180,11 +182,11 @@ func TestActivity_AppearsInAppNotifications(t *testing.T) {
 	testtier.LongOnly(t)
 	withActivityCircle(t, func(c *activityEnv, boxes []*appliancetest.Box) {
 		const path = "/ocs/v2.php/apps/notifications/api/v2/notifications"
-		t, app, bert := c.t, boxes[1].NewBrowser(), boxes[2].LoggedInBrowser("bert")
+		t, app, bert := c.T, boxes[1].NewBrowser(), boxes[2].LoggedInBrowser("bert")
 		_, password, err := boxes[1].Circle().AddAppPassword(t.Context(), "bert", "Phone")
 		must(t, err)
 		send := func(method, path, etag string) pagetest.Response {
-			return app.Do(method, path+"?format=json", nil, "Authorization", basicAuth("bert", password), "If-None-Match", etag)
+			return app.Do(method, path+"?format=json", nil, "Authorization", appliancetest.BasicAuth("bert", password), "If-None-Match", etag)
 		}
 		type notification struct {
 			ID                     int64  `json:"notification_id"`
@@ -224,10 +226,10 @@ func TestActivity_AppearsInAppNotifications(t *testing.T) {
 func TestDailyEmail_SentOnceADay(t *testing.T) {
 	testtier.LongOnly(t)
 	withActivityCircle(t, func(c *activityEnv, boxes []*appliancetest.Box) {
-		t, ada, bert := c.t, boxes[0].LoggedInBrowser("ada"), boxes[1].LoggedInBrowser("bert")
+		t, ada, bert := c.T, boxes[0].LoggedInBrowser("ada"), boxes[1].LoggedInBrowser("bert")
 		ada.Get("/me").WantText("@activity.email")
 		ada.Get("/shared/email").WantText("@activity.email.no-server", "@activity.email.off")
-		must(t, boxes[0].Core().Alerts.SetMailServer(t.Context(), mustAccountID(t, boxes[0], "ada"), mail.Server{Host: "smtp.example.org", FromAddress: "box@example.org"}))
+		must(t, boxes[0].Core().Alerts.SetMailServer(t.Context(), appliancetest.MustAccountID(t, boxes[0], "ada"), mail.Server{Host: "smtp.example.org", FromAddress: "box@example.org"}))
 		ada.PostForm("/shared/email", "mail", "ada@example.org\r\nBcc: x@example.org").WantStatus(http.StatusUnprocessableEntity)
 		ada.PostForm("/shared/email", "mail", "ada@example.org").WantText("@activity.email.on").WantNo("@activity.email.no-server")
 		time.Sleep(3 * time.Second) // Bert's box receives the vault's key
@@ -237,9 +239,9 @@ func TestDailyEmail_SentOnceADay(t *testing.T) {
 		wantEmails := func(n int) []mail.Message {
 			t.Helper()
 			time.Sleep(5*time.Minute + 30*time.Second)
-			got := c.emailsTo("bert")
-			if len(got) != n || len(c.emailsTo("ada")) != 0 {
-				t.Fatalf("Bert has %d emails, want %d; Ada has %d, although nothing is new for her", len(got), n, len(c.emailsTo("ada")))
+			got := c.EmailsTo("bert")
+			if len(got) != n || len(c.EmailsTo("ada")) != 0 {
+				t.Fatalf("Bert has %d emails, want %d; Ada has %d, although nothing is new for her", len(got), n, len(c.EmailsTo("ada")))
 			}
 			return got
 		}
@@ -266,13 +268,13 @@ func TestDailyEmail_SentOnceADay(t *testing.T) {
 		}
 
 		c.comment(survivors[0], "ada", "Third")
-		c.setDown(true)
+		c.SetDown(true)
 		restartTomorrow()
 		wantEmails(2)
 		bert = survivors[0].LoggedInBrowser("bert")
 		bert.Get("/shared/email").WantText("konnte nicht gesendet werden", "Service not available")
 		bert.PostForm("/shared/email", "off", "yes").WantText("ist deaktiviert")
-		c.setDown(false)
+		c.SetDown(false)
 		restartTomorrow()
 		wantEmails(2)
 	})

@@ -1,6 +1,6 @@
 //go:build long
 
-package appliancetest_test
+package sharing_test
 
 import (
 	"archive/zip"
@@ -138,7 +138,7 @@ func TestAlbum_CoverOrderAndSharing(t *testing.T) {
 
 		bert := e.box.LoggedInBrowser("bert")
 		share := func() {
-			e.ada.PostForm("/share", "space", name, "do", "send", "who", string(mustAccountID(t, e.box, "bert")))
+			e.ada.PostForm("/share", "space", name, "do", "send", "who", string(appliancetest.MustAccountID(t, e.box, "bert")))
 		}
 		share()
 		for _, route := range []string{"/edit", "/cover", "/unshare"} {
@@ -189,9 +189,9 @@ func TestFileRequest_PhotosStayOutOfTheTimeline(t *testing.T) {
 		link := linkOn(e.ada.Get("/shared").Click("@links.ask.files").Submit("@links.make.do", "title", "Taxes"))
 		e.guest.UploadFields = []string{"guest", "Mia"}
 		e.guest.Upload(link+"/add", "files", "sent.jpg", string(sent), "own.jpg", string(own)).WantText("2 files")
-		e.ada.PostForm("/photos/partner", "what", "share", "who", string(mustAccountID(t, e.box, "bert")), "folders", "all")
+		e.ada.PostForm("/photos/partner", "what", "share", "who", string(appliancetest.MustAccountID(t, e.box, "bert")), "folders", "all")
 		time.Sleep(time.Minute)
-		bert, library := e.box.LoggedInBrowser("bert"), "/photos?with="+string(mustAccountID(t, e.box, "ada"))
+		bert, library := e.box.LoggedInBrowser("bert"), "/photos?with="+string(appliancetest.MustAccountID(t, e.box, "ada"))
 		e.ada.Get("/photos").WantHTML("own.jpg").WantNo("sent.jpg")
 		bert.Get(library).WantHTML("own.jpg").WantNo("sent.jpg")
 		e.ada.Get("/files/ada/Taxes/Mia").WantText("sent.jpg")
@@ -206,9 +206,9 @@ func TestFileRequest_PhotosStayOutOfTheTimeline(t *testing.T) {
 
 func TestPartner_IsToldOfANewLibrary(t *testing.T) {
 	withAlbumEnv(t, func(t *testing.T, e albumEnv) {
-		bert, who := e.box.LoggedInBrowser("bert"), string(mustAccountID(t, e.box, "bert"))
+		bert, who := e.box.LoggedInBrowser("bert"), string(appliancetest.MustAccountID(t, e.box, "bert"))
 		e.ada.PostForm("/photos/partner", "what", "share", "who", who)
-		bert.Get("/shared/activity").WantText("@activity.shared.library").WantHTML(`href="/photos?with=` + string(mustAccountID(t, e.box, "ada")))
+		bert.Get("/shared/activity").WantText("@activity.shared.library").WantHTML(`href="/photos?with=` + string(appliancetest.MustAccountID(t, e.box, "ada")))
 		e.ada.Get("/shared/activity").WantNo("@activity.shared.library")
 		e.ada.PostForm("/photos/partner", "what", "stop", "who", who)
 		bert.Get("/shared/activity").WantNo("@activity.shared.library")
@@ -217,7 +217,7 @@ func TestPartner_IsToldOfANewLibrary(t *testing.T) {
 
 func TestAlbums_ListOmitsSharedFolders(t *testing.T) {
 	withAlbumEnv(t, func(t *testing.T, e albumEnv) {
-		_, err := albumsOf(e.box).CreateAlbum(t.Context(), mustAccountID(t, e.box, "ada"), album.CreateOptions{Title: "Recipes", IsSharedFolder: true})
+		_, err := albumsOf(e.box).CreateAlbum(t.Context(), appliancetest.MustAccountID(t, e.box, "ada"), album.CreateOptions{Title: "Recipes", IsSharedFolder: true})
 		must(t, err)
 		e.ada.Get("/albums").WantNo("Recipes")
 		e.ada.Get("/shared").WantText("Recipes")

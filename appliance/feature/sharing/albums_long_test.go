@@ -1,6 +1,6 @@
 //go:build long
 
-package albumsui_test
+package sharing_test
 
 import (
 	"fmt"

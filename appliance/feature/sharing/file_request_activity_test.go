@@ -1,6 +1,6 @@
 //go:build long
 
-package appliancetest_test
+package sharing_test
 
 import "testing"
 

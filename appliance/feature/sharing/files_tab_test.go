@@ -1,4 +1,6 @@
-package appliancetest_test
+//go:build !race || long
+
+package sharing_test
 
 import (
 	"html"
@@ -26,9 +28,9 @@ func trashThumbnailURLs(p pagetest.Response) (urls []string) {
 
 func TestFilesTab_CoversSharedFoldersAndTheirTrash(t *testing.T) {
 	withActivityCircle(t, func(c *activityEnv, boxes []*appliancetest.Box) {
-		t, ctx, adaID := c.t, c.t.Context(), mustAccountID(c.t, boxes[0], "ada")
+		t, ctx, adaID := c.T, c.T.Context(), appliancetest.MustAccountID(c.T, boxes[0], "ada")
 		folder, err := albumsOf(boxes[0]).CreateAlbum(ctx, adaID, album.CreateOptions{
-			Title: "House <papers>", IsSharedFolder: true, Members: []circlestate.SpaceMember{{Account: mustAccountID(t, boxes[0], "bert"), Permission: circlestate.PermissionAdd}},
+			Title: "House <papers>", IsSharedFolder: true, Members: []circlestate.SpaceMember{{Account: appliancetest.MustAccountID(t, boxes[0], "bert"), Permission: circlestate.PermissionAdd}},
 		})
 		must(t, err)
 		c.WaitForReplication(3, 5*time.Minute)
@@ -83,49 +85,5 @@ func TestFilesTab_CoversSharedFoldersAndTheirTrash(t *testing.T) {
 		}
 		ada.PostForm("/files/"+folder.SpaceName+"?do=undo", "node", strings.Split(urls[0], "/")[3]).WantText("restored")
 		ada.Get(urls[0]).WantStatus(http.StatusNotFound)
-	})
-}
-
-func TestStorage_NamesTheLimitThatApplies(t *testing.T) {
-	withQuotaEnv(t, 2, func(w *appliancetest.Env, boxes []*appliancetest.Box) {
-		oak, mill := boxes[0], boxes[1] // mill has room for 23 photos
-		check := func(b *appliancetest.Browser, path string, texts ...string) {
-			w.T.Helper()
-			b.Get(path).WantStatus(http.StatusOK).WantHTML(texts...)
-		}
-		addPhotos(oak, "zoe", 0, 1)
-		addPhotos(mill, "bert", 1, 3)
-		bert, zoe := mill.LoggedInBrowser("bert"), mill.LoggedInBrowser("zoe")
-		for _, path := range []string{"/files", "/more", "/storage"} {
-			check(bert, path, "1.0 MB of 11 MB used · 10 MB free")
-		}
-		check(bert, "/storage", "limited by this box’s disk", "You have no personal storage limit.", `href="/circle#houses"`, `href="/box/room"`)
-		check(bert, "/circle", "1.5 MB used · 10 MB free", "Oak Street")
-		if page := bert.Get("/storage").Body; strings.Count(page, "B free") != 1 || pagetest.Contains(page, "@storage.backup") {
-			w.T.Errorf("the storage page does not have exactly one figure for free space:\n%s", page)
-		}
-		check(zoe, "/storage", "Part of it is reserved for The person bert")
-		check(oak.LoggedInBrowser("zoe"), "/storage", "The other houses only have space to back up")
-
-		account, _ := oak.Circle().Account("zoe")
-		field := "room-" + string(account.ID)
-		bert.PostForm("/box/room", field, "0.0008")
-		time.Sleep(3 * time.Second)
-		for _, b := range boxes {
-			check(b.LoggedInBrowser("zoe"), "/storage", "500 kB of 800 kB used · 300 kB free", "Your limit is 800 kB. Ask The person bert")
-		}
-		bert.PostForm("/box/room", field, "1")
-		time.Sleep(3 * time.Second)
-		check(zoe, "/storage", "limited by this box’s disk", "Your personal limit is 1.0 GB, but there isn’t that much space")
-
-		bert.PostForm("/box", strings.Fields("given 0.002 hold ada hold bert hold zoe")...)
-		time.Sleep(3 * time.Second)
-		check(zoe, "/storage", "500 kB of 2.0 MB used · 1.5 MB free", "has limited the storage on this box")
-		check(zoe, "/circle", "2.0 MB limit")
-
-		oak.Stop()
-		time.Sleep(time.Minute)
-		check(bert, "/storage", "10 MB free")
-		check(bert, "/circle", "Offline")
 	})
 }

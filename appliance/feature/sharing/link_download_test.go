@@ -1,6 +1,6 @@
 //go:build !race || long
 
-package sharelink_test
+package sharing_test
 
 import (
 	"slices"
@@ -11,7 +11,7 @@ import (
 // TestLink_RefusesRawFormats checks that a link that hides locations serves no camera file that it
 // cannot redact, whatever the name of the file is.
 func TestLink_RefusesRawFormats(t *testing.T) {
-	runInCircle(t, 1, func(c *testEnv) {
+	runInLinkCircle(t, 1, func(c *linkEnv) {
 		ada, visitor := c.oak.LoggedInBrowser("ada"), c.oak.NewBrowser()
 		secret := []byte(strings.Repeat("\x01SECRET", 50))
 		for name, tc := range map[string]struct {

@@ -1,6 +1,6 @@
 //go:build !race || long
 
-package sharelink_test
+package sharing_test
 
 import (
 	"archive/zip"
@@ -23,8 +23,8 @@ import (
 	"redhen/provision/testtier/testkit"
 )
 
-// testEnv is a simulated circle of up to three houses with an album that belongs to Ada.
-type testEnv struct {
+// linkEnv is a simulated circle of up to three houses with an album that belongs to Ada.
+type linkEnv struct {
 	*appliancetest.Env
 	t               *testing.T
 	oak, mill, hill *appliancetest.Box
@@ -36,18 +36,18 @@ type testEnv struct {
 // like a clock that was never set.
 func simulatedNow() time.Time { return time.Date(2026, 6, 1, 12, 0, 0, 0, time.UTC) }
 
-func runInCircle(t *testing.T, houses int, fn func(*testEnv)) {
+func runInLinkCircle(t *testing.T, houses int, fn func(*linkEnv)) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(simulatedNow()))
 		fn(newCircleEnv(t, houses))
 	})
 }
 
-func newEmptyEnv(t *testing.T) *testEnv {
-	return &testEnv{t: t, Env: newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}, EnableWebUI: true})}
+func newEmptyEnv(t *testing.T) *linkEnv {
+	return &linkEnv{t: t, Env: newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}, EnableWebUI: true})}
 }
 
-func newCircleEnv(t *testing.T, houses int) *testEnv {
+func newCircleEnv(t *testing.T, houses int) *linkEnv {
 	c := newEmptyEnv(t)
 	c.oak = c.StartBox("oak", "Oak Street", c.Net.AddMachine())
 	c.oak.CreateCircle("Henhouse", "ada")
@@ -65,33 +65,33 @@ func newCircleEnv(t *testing.T, houses int) *testEnv {
 	a, err := albumsOf(c.oak).CreateAlbum(t.Context(), account.ID, album.CreateOptions{Title: "Wedding <b>"})
 	c.must(err)
 	c.ada, c.albumName = account.ID, a.SpaceName
-	c.putFile(c.albumName, "/one.jpg", testPhoto(1))
+	c.putFile(c.albumName, "/one.jpg", recentPhoto(1))
 	c.WaitForReplication(houses, 5*time.Minute)
 	return c
 }
 
-func (te *testEnv) must(err error) { te.t.Helper(); testkit.Must(te.t, err) }
+func (te *linkEnv) must(err error) { te.t.Helper(); testkit.Must(te.t, err) }
 
-func testPhoto(seed int) []byte {
+func recentPhoto(seed int) []byte {
 	return phototest.Photo{ColourSeed: seed, TakenAt: simulatedNow().Add(-time.Duration(seed) * time.Hour)}.JPEG()
 }
 
 // readSampleWithSecrets returns a test file whose location and owner metadata contain the word
 // SECRET.
-func (te *testEnv) readSampleWithSecrets(name string) []byte {
+func (te *linkEnv) readSampleWithSecrets(name string) []byte {
 	b, err := os.ReadFile(testkit.RepositoryPath("appliance/media/redact/testdata/" + name))
 	te.must(err)
 	return b
 }
 
-func (te *testEnv) openSpace(at *appliancetest.Box, name string) *space.FS {
+func (te *linkEnv) openSpace(at *appliancetest.Box, name string) *space.FS {
 	te.t.Helper()
 	fs, err := at.Space(te.t.Context(), te.ada, name)
 	te.must(err)
 	return fs
 }
 
-func (te *testEnv) putFile(name, path string, body []byte) {
+func (te *linkEnv) putFile(name, path string, body []byte) {
 	te.t.Helper()
 	fs := te.openSpace(te.oak, name)
 	dir, _ := space.Split(path)
@@ -106,7 +106,7 @@ type testLink struct{ publicURL, manageURL string }
 
 // createLink creates a link through the web interface. The given form fields take precedence over
 // those of a plain link to the album.
-func (te *testEnv) createLink(ada *appliancetest.Browser, fields ...string) testLink {
+func (te *linkEnv) createLink(ada *appliancetest.Browser, fields ...string) testLink {
 	te.t.Helper()
 	p := ada.PostForm("/links/new", append(fields, "space", te.albumName, "look", "on")...)
 	return testLink{p.Matches(`>http://localhost(/s/[a-z2-7]{26})</textarea>`)[0], p.FinalPath}
@@ -114,31 +114,31 @@ func (te *testEnv) createLink(ada *appliancetest.Browser, fields ...string) test
 
 // assertOpens checks that a new browser can download the first photo of a link from each of the
 // boxes.
-func (te *testEnv) assertOpens(l testLink, boxes ...*appliancetest.Box) {
+func (te *linkEnv) assertOpens(l testLink, boxes ...*appliancetest.Box) {
 	te.t.Helper()
 	for _, b := range boxes {
 		br := b.NewBrowser()
 		photoPage := br.Get(br.Get(l.publicURL).Matches(`href="([^"]*/photo/[^"]*)"`)[0])
-		if got := br.Get(photoPage.Matches(`href="([^"]*/get/[^"]*)"`)[0]); got.StatusCode != 200 || len(got.Body) != len(testPhoto(1)) {
+		if got := br.Get(photoPage.Matches(`href="([^"]*/get/[^"]*)"`)[0]); got.StatusCode != 200 || len(got.Body) != len(recentPhoto(1)) {
 			te.t.Fatalf("at %s: %d, %d bytes", b.Name, got.StatusCode, len(got.Body))
 		}
 	}
 }
 
-func (te *testEnv) assertGone(l testLink, boxes ...*appliancetest.Box) {
+func (te *linkEnv) assertGone(l testLink, boxes ...*appliancetest.Box) {
 	te.t.Helper()
 	for _, b := range boxes {
 		b.NewBrowser().Get(l.publicURL).WantStatus(404).WantText("This link no longer works")
 	}
 }
 
-func (te *testEnv) assertSuspended(l testLink, at *appliancetest.Box, reason string) {
+func (te *linkEnv) assertSuspended(l testLink, at *appliancetest.Box, reason string) {
 	te.t.Helper()
 	at.NewBrowser().Get(l.publicURL).WantStatus(503).WantText("@visit.rests", reason)
 }
 
 // unzip returns the contents of the files in a ZIP response by name.
-func (te *testEnv) unzip(p pagetest.Response) map[string]string {
+func (te *linkEnv) unzip(p pagetest.Response) map[string]string {
 	te.t.Helper()
 	z, err := zip.NewReader(strings.NewReader(p.Body), int64(len(p.Body)))
 	te.must(err)

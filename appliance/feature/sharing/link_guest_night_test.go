@@ -1,6 +1,6 @@
 //go:build night
 
-package sharelink_test
+package sharing_test
 
 import (
 	"bytes"
@@ -18,7 +18,7 @@ import (
 // share link, even if the user who shares the album moves those files, and that the link accepts
 // more after some are deleted.
 func TestGuestUpload_EnforcesFileLimit(t *testing.T) {
-	runInCircle(t, 1, func(c *testEnv) {
+	runInLinkCircle(t, 1, func(c *linkEnv) {
 		ada := c.oak.LoggedInBrowser("ada")
 		p := ada.PostForm("/links/ask", "title", "Party", "once", strings.Repeat("x", 26))
 		if again := ada.PostForm("/links/ask", "title", "Party", "once", strings.Repeat("x", 26)); again.FinalPath != p.FinalPath {
@@ -26,11 +26,11 @@ func TestGuestUpload_EnforcesFileLimit(t *testing.T) {
 		}
 		c.albumName = p.Matches(`href="/albums/([^"]*)"`)[0]
 		may := c.newGuest(c.oak, testLink{publicURL: p.Matches(`>http://localhost(/s/\w+)</textarea>`)[0]}, "May")
-		may.uploadFile("a.jpg", testPhoto(2))
+		may.uploadFile("a.jpg", recentPhoto(2))
 		fs := c.openSpace(c.oak, c.albumName)
 		sent, err := fs.Stat(c.t.Context(), "/May/a.jpg")
 		c.must(err)
-		content, err := fs.Stage(c.t.Context(), bytes.NewReader(testPhoto(2)))
+		content, err := fs.Stage(c.t.Context(), bytes.NewReader(recentPhoto(2)))
 		c.must(err)
 		var all errgroup.Group
 		all.SetLimit(100)
@@ -44,11 +44,11 @@ func TestGuestUpload_EnforcesFileLimit(t *testing.T) {
 		if a := may.beginUpload("b.jpg", 5); !strings.Contains(a.Why, "2,000 files") {
 			c.t.Errorf("one more: %+v", a)
 		}
-		if a := may.uploadFile("a.jpg", testPhoto(2)); !a.Done {
+		if a := may.uploadFile("a.jpg", recentPhoto(2)); !a.Done {
 			c.t.Errorf("the last once more: %+v", a)
 		}
 		_, err = fs.Remove(c.t.Context(), "/1.bin", space.WriteOptions{})
-		if c.must(err); !may.uploadFile("b.jpg", testPhoto(3)).Done {
+		if c.must(err); !may.uploadFile("b.jpg", recentPhoto(3)).Done {
 			c.t.Error("no room after one was removed")
 		}
 	})

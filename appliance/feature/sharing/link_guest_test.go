@@ -1,6 +1,6 @@
 //go:build !race || long
 
-package sharelink_test
+package sharing_test
 
 import (
 	"bytes"
@@ -29,7 +29,7 @@ import (
 // guestClient uploads files in the same way as the script of the upload page.
 type guestClient struct {
 	*appliancetest.Browser
-	env  *testEnv
+	env  *linkEnv
 	link testLink
 	name string
 }
@@ -41,7 +41,7 @@ type uploadResponse struct {
 	Why         string
 }
 
-func (te *testEnv) newGuest(at *appliancetest.Box, link testLink, name string) guestClient {
+func (te *linkEnv) newGuest(at *appliancetest.Box, link testLink, name string) guestClient {
 	g := guestClient{at.NewBrowser(), te, link, name}
 	g.Get(link.publicURL).WantStatus(200).WantText("@visit.asks")
 	return g
@@ -100,7 +100,7 @@ func (g guestClient) uploadByForm(files ...string) pagetest.Response {
 
 // albumFileSizes returns the sizes of the album's files by path, as the box at sees them. It checks
 // that Ada, the test user who shares the album, is recorded as the author of every entry.
-func (te *testEnv) albumFileSizes(at *appliancetest.Box) map[string]int {
+func (te *linkEnv) albumFileSizes(at *appliancetest.Box) map[string]int {
 	sizes := map[string]int{}
 	for info, err := range te.openSpace(at, te.albumName).Find(te.t.Context(), "/", catalog.FileQuery{}) {
 		if te.must(err); !info.IsDir {
@@ -114,7 +114,7 @@ func (te *testEnv) albumFileSizes(at *appliancetest.Box) map[string]int {
 }
 
 func TestGuestUpload_EndToEnd(t *testing.T) {
-	runInCircle(t, 3, func(c *testEnv) {
+	runInLinkCircle(t, 3, func(c *linkEnv) {
 		dale := c.StartBox("dale", "Dale Farm", c.Net.AddMachine())
 		dale.Join(c.oak, "dora")
 		ada := c.oak.LoggedInBrowser("ada")
@@ -150,9 +150,9 @@ func TestGuestUpload_EndToEnd(t *testing.T) {
 			}
 		}
 		namesake, bob := c.newGuest(c.oak, l, "Aunt May"), c.newGuest(dale, l, "../.about")
-		may.uploadFile("IMG_0001.JPG", testPhoto(2))
-		namesake.uploadFile("IMG_0001.JPG", testPhoto(3))
-		bob.uploadByForm("../one.jpg", string(testPhoto(4)), "virus.exe", "MZ", "IMG_0001.JPG", string(testPhoto(2))).WantStatus(200).WantText("@visit.thanks|n=2", "virus.exe: This file isn’t supported")
+		may.uploadFile("IMG_0001.JPG", recentPhoto(2))
+		namesake.uploadFile("IMG_0001.JPG", recentPhoto(3))
+		bob.uploadByForm("../one.jpg", string(recentPhoto(4)), "virus.exe", "MZ", "IMG_0001.JPG", string(recentPhoto(2))).WantStatus(200).WantText("@visit.thanks|n=2", "virus.exe: This file isn’t supported")
 
 		for want, a := range map[string]uploadResponse{
 			"isn’t supported.":          may.beginUpload("virus.exe", 5),
@@ -168,8 +168,8 @@ func TestGuestUpload_EndToEnd(t *testing.T) {
 		}
 		time.Sleep(5 * time.Second)
 		want := map[string]int{
-			"/one.jpg": len(testPhoto(1)), "/Aunt May/dance.mp4": len(video), "/Aunt May/IMG_0001.JPG": len(testPhoto(2)), "/Aunt May/IMG_0001 (2).JPG": len(testPhoto(3)),
-			"/about/one.jpg": len(testPhoto(4)), "/about/IMG_0001.JPG": len(testPhoto(2)),
+			"/one.jpg": len(recentPhoto(1)), "/Aunt May/dance.mp4": len(video), "/Aunt May/IMG_0001.JPG": len(recentPhoto(2)), "/Aunt May/IMG_0001 (2).JPG": len(recentPhoto(3)),
+			"/about/one.jpg": len(recentPhoto(4)), "/about/IMG_0001.JPG": len(recentPhoto(2)),
 		}
 		if got := c.albumFileSizes(c.oak); !maps.Equal(got, want) {
 			c.t.Errorf("the album has %v, want %v", got, want)
@@ -196,9 +196,9 @@ func TestGuestUpload_EndToEnd(t *testing.T) {
 			c.t.Errorf("all: %s", p.Text())
 		}
 
-		a = may.beginUpload("late.jpg", len(testPhoto(5)))
+		a = may.beginUpload("late.jpg", len(recentPhoto(5)))
 		ada.PostForm(l.manageURL + "/end")
-		if a = may.sendRemainder(a, testPhoto(5)); a.Done || a.Again || len(c.albumFileSizes(c.mill)) != len(want) {
+		if a = may.sendRemainder(a, recentPhoto(5)); a.Done || a.Again || len(c.albumFileSizes(c.mill)) != len(want) {
 			c.t.Errorf("after the end: %+v", a)
 		}
 	})
@@ -218,7 +218,7 @@ func FuzzAGuestsNameIsAFolderThatIsSeen(f *testing.F) {
 
 func TestGuestUpload_ResumesAfterRestart(t *testing.T) {
 	testtier.LongOnly(t)
-	runInCircle(t, 3, func(c *testEnv) {
+	runInLinkCircle(t, 3, func(c *linkEnv) {
 		p := c.oak.LoggedInBrowser("ada").PostForm("/links/ask", "space", c.albumName)
 		may := c.newGuest(c.oak, testLink{p.Matches(`>http://localhost(/s/\w+)</textarea>`)[0], p.FinalPath}, "May")
 		video := append(c.readSampleWithSecrets("film.mp4"), make([]byte, 1_200_000)...)

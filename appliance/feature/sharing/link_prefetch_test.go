@@ -1,6 +1,6 @@
 //go:build !race || long
 
-package sharelink_test
+package sharing_test
 
 import (
 	"fmt"
@@ -14,7 +14,7 @@ import (
 // TestViewer_PrefetchesNeighboursInItsOwnOrder opens viewer pages without their images, and checks
 // which full-screen images are then ready without decoding.
 func TestViewer_PrefetchesNeighboursInItsOwnOrder(t *testing.T) {
-	runInCircle(t, 1, func(c *testEnv) {
+	runInLinkCircle(t, 1, func(c *linkEnv) {
 		ada, guest := c.oak.LoggedInBrowser("ada"), c.oak.NewBrowser()
 		names, year := []string{"a-hen", "b-egg", "c-hen", "d-egg", "e-hen"}, 2010
 		check := func(spaceName, folder string, openViewer func(), want ...string) {

@@ -1,6 +1,6 @@
 //go:build night
 
-package sharelink_test
+package sharing_test
 
 import (
 	"testing"
@@ -14,7 +14,7 @@ import (
 // serves a share link for an hour and then refuses it for lack of a quorum. It serves the link
 // again after a keeper has declared the first house permanently lost.
 func TestLink_SuspendedAfterLosingOneOfTwoHouses(t *testing.T) {
-	runInCircle(t, 2, func(c *testEnv) {
+	runInLinkCircle(t, 2, func(c *linkEnv) {
 		ada := c.oak.LoggedInBrowser("ada")
 		l := c.createLink(ada)
 		time.Sleep(5 * time.Minute) // no visitors during this time

@@ -1,6 +1,6 @@
 //go:build !race || long
 
-package sharelink_test
+package sharing_test
 
 import (
 	"os"
@@ -21,7 +21,7 @@ const (
 // TestLink_OpensAfterLosingOneOfThreeHouses checks that when one of three houses is lost, the other
 // two open a link immediately and keep doing so until it expires or is revoked.
 func TestLink_OpensAfterLosingOneOfThreeHouses(t *testing.T) {
-	runInCircle(t, 3, func(c *testEnv) {
+	runInLinkCircle(t, 3, func(c *linkEnv) {
 		ada := c.oak.LoggedInBrowser("ada")
 		lasting, short := c.createLink(ada), c.createLink(ada)
 		c.assertOpens(lasting, c.hill) // immediately after the link is created
@@ -53,7 +53,7 @@ func TestLink_OpensAfterLosingOneOfThreeHouses(t *testing.T) {
 // majority of the circle. A box that goes offline immediately afterwards must therefore not suspend
 // its links, although its next quorum check fails.
 func TestCreate_CountsAsQuorumContact(t *testing.T) {
-	runInCircle(t, 2, func(c *testEnv) {
+	runInLinkCircle(t, 2, func(c *linkEnv) {
 		done := make(chan error, 1)
 		go func() {
 			_, err := shareLinksOf(c.mill).Create(c.t.Context(), c.ada, sharelink.CreateOptions{Settings: sharelink.Settings{AllowView: true}, Space: c.albumName, Path: "/", IdempotencyKey: "first"})
@@ -75,7 +75,7 @@ func TestCreate_CountsAsQuorumContact(t *testing.T) {
 // reconnects, even after a power cut.
 func TestRevoke_DuringPartition(t *testing.T) {
 	testtier.LongOnly(t)
-	runInCircle(t, 3, func(c *testEnv) {
+	runInLinkCircle(t, 3, func(c *linkEnv) {
 		ada := c.oak.LoggedInBrowser("ada")
 		revokedAtOak, revokedAtHill, third, fourth := c.createLink(ada), c.createLink(ada), c.createLink(ada), c.createLink(ada)
 
@@ -118,7 +118,7 @@ func TestLink_ExpiringLinkNeedsTrustedClock(t *testing.T) {
 	disk := filepath.Join(t.TempDir(), "oak")
 	var expiring, lasting testLink
 	var album string
-	runInCircle(t, 1, func(c *testEnv) {
+	runInLinkCircle(t, 1, func(c *linkEnv) {
 		ada := c.oak.LoggedInBrowser("ada")
 		expiring, lasting, album = c.createLink(ada), c.createLink(ada, "end", "never"), c.albumName
 		c.oak.Stop()

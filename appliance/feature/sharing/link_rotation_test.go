@@ -1,6 +1,6 @@
 //go:build !race || long
 
-package sharelink_test
+package sharing_test
 
 import (
 	"image/jpeg"
@@ -14,7 +14,7 @@ import (
 // TestVisit_ShowsRotationButNoPlace checks that links to an album and to a single photo show the
 // photo rotated, and that nothing behind them names the place that the owner sees.
 func TestVisit_ShowsRotationButNoPlace(t *testing.T) {
-	runInCircle(t, 1, func(c *testEnv) {
+	runInLinkCircle(t, 1, func(c *linkEnv) {
 		ada, placePattern := c.oak.LoggedInBrowser("ada"), regexp.MustCompile(`Paris|France|48\.858|GeoNames`)
 		for _, name := range []string{"ada", c.albumName} {
 			c.putFile(name, "/one.jpg", phototest.Photo{Latitude: 48.8584, Longitude: 2.2945}.JPEG())

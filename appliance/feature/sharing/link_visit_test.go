@@ -1,6 +1,6 @@
 //go:build !race || long
 
-package sharelink_test
+package sharing_test
 
 import (
 	"bytes"
@@ -32,7 +32,7 @@ import (
 )
 
 // crawl follows every URL below a link and returns the responses by URL.
-func (te *testEnv) crawl(br *appliancetest.Browser, l testLink) map[string]pagetest.Response {
+func (te *linkEnv) crawl(br *appliancetest.Browser, l testLink) map[string]pagetest.Response {
 	te.t.Helper()
 	pages := map[string]pagetest.Response{}
 	for todo := []string{l.publicURL}; len(todo) > 0; todo = todo[1:] {
@@ -49,10 +49,10 @@ func (te *testEnv) crawl(br *appliancetest.Browser, l testLink) map[string]paget
 
 func TestVisit_ExposesOnlySharedContent(t *testing.T) {
 	testtier.LongOnly(t)
-	runInCircle(t, 1, func(c *testEnv) {
+	runInLinkCircle(t, 1, func(c *linkEnv) {
 		ada := c.oak.LoggedInBrowser("ada")
 		c.putFile("ada", "/Private/diary.txt", []byte("PRIVATE words"))
-		c.putFile("ada", "/Private/kiss.jpg", append(testPhoto(7), "PRIVATE"...))
+		c.putFile("ada", "/Private/kiss.jpg", append(recentPhoto(7), "PRIVATE"...))
 		c.putFile("ada", "/Shown/page.html", []byte("<script>alert(1)</script>"))
 		c.putFile("ada", "/Shown/page.jpg", []byte("<html><script>alert(1)</script>"))
 		c.putFile("ada", "/Shown/deep/film.mov", c.readSampleWithSecrets("film.mov"))
@@ -63,7 +63,7 @@ func TestVisit_ExposesOnlySharedContent(t *testing.T) {
 		c.putFile(c.albumName, "/place.avif", c.readSampleWithSecrets("still.avif"))
 		c.putFile(c.albumName, "/old.avi", []byte("RIFF\x10\x00\x00\x00AVI LIST SECRET"))
 		c.putFile(c.albumName, "/odd.png", c.readSampleWithSecrets("still.png")[:len(c.readSampleWithSecrets("still.png"))-4])
-		c.putFile(c.albumName, "/gap.jpg", bytes.Replace(testPhoto(8), []byte("\xff\xdb"), []byte("SECRET\xff\xdb"), 1)) // a malformed JPEG that decodes, but whose metadata cannot be removed
+		c.putFile(c.albumName, "/gap.jpg", bytes.Replace(recentPhoto(8), []byte("\xff\xdb"), []byte("SECRET\xff\xdb"), 1)) // a malformed JPEG that decodes, but whose metadata cannot be removed
 		c.must(photoLibraryOf(c.oak).SetFavourite(c.t.Context(), c.openSpace(c.oak, c.albumName), "/one.jpg", true))
 		albumLink, folderLink, fileLink := c.createLink(ada), c.createLink(ada, "space", "ada", "path", "/Shown"), c.createLink(ada, "space", "ada", "path", "/Shown/deep/film.mov")
 
@@ -95,7 +95,7 @@ func TestVisit_ExposesOnlySharedContent(t *testing.T) {
 
 // checkLinkOutlivesCreator checks that the link of a user who has left still names that user, and
 // not the current owner of the album.
-func (te *testEnv) checkLinkOutlivesCreator(zoe *appliancetest.Browser, id ident.AccountID) {
+func (te *linkEnv) checkLinkOutlivesCreator(zoe *appliancetest.Browser, id ident.AccountID) {
 	te.must(albumsOf(te.oak).SetMemberPermission(te.t.Context(), te.ada, te.albumName, circlestate.SpaceMember{Account: id, Permission: circlestate.PermissionManage}))
 	hers := te.createLink(zoe)
 	te.oak.LoggedInBrowser("ada").Get("/circle/people/zoe").WantStatus(200).WantText("Close account")
@@ -108,7 +108,7 @@ func (te *testEnv) checkLinkOutlivesCreator(zoe *appliancetest.Browser, id ident
 // checkNoPrivateData checks that the pages of a share link contain no photo location, no user name
 // except that of the user who shares the link, no favourite mark, no cookie, and nothing that a
 // browser would execute.
-func (te *testEnv) checkNoPrivateData(l testLink, zipped ...string) {
+func (te *linkEnv) checkNoPrivateData(l testLink, zipped ...string) {
 	te.t.Helper()
 	privatePattern := regexp.MustCompile(`SECRET|48\.85|PRIVATE|Henhouse|Oak Street|Aunt|liked|` + te.albumName)
 	var names []string
@@ -137,7 +137,7 @@ func (te *testEnv) checkNoPrivateData(l testLink, zipped ...string) {
 	}
 }
 
-func (te *testEnv) checkLocationsKept(l testLink) {
+func (te *linkEnv) checkLocationsKept(l testLink) {
 	br := te.oak.NewBrowser()
 	files := te.unzip(br.Get(br.Get(l.publicURL).Matches(`href="([^"]*/zip/[^"]*)"`)[0]))
 	if files["place.jpg"] != string(te.readSampleWithSecrets("still.jpg")) || !strings.Contains(files["old.avi"], "SECRET") {
@@ -147,7 +147,7 @@ func (te *testEnv) checkLocationsKept(l testLink) {
 
 // findRoutesInSource returns every string literal in the appliance's source that looks like a
 // route, so that new routes are tested automatically.
-func (te *testEnv) findRoutesInSource() (found []string) {
+func (te *linkEnv) findRoutesInSource() (found []string) {
 	route := regexp.MustCompile(`"((?:[A-Z]+ )?/[a-z.][A-Za-z0-9./{}$_-]*)"`)
 	te.must(filepath.WalkDir(testkit.RepositoryPath("appliance"), func(file string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(file, ".go") || strings.HasSuffix(file, "_test.go") {
@@ -182,7 +182,7 @@ func requestURLsForRoute(route, key string) (list []string) {
 
 // findLeakingRoutes requests every route and returns the requests whose responses reveal private
 // data.
-func (te *testEnv) findLeakingRoutes(br *appliancetest.Browser, routes []string, key string, methods []string, header ...string) (leaking []string, requests int) {
+func (te *linkEnv) findLeakingRoutes(br *appliancetest.Browser, routes []string, key string, methods []string, header ...string) (leaking []string, requests int) {
 	for _, route := range routes {
 		routeMethod, pattern, has := strings.Cut(route, " ")
 		if !has {
@@ -202,7 +202,7 @@ func (te *testEnv) findLeakingRoutes(br *appliancetest.Browser, routes []string,
 	return leaking, requests
 }
 
-func (te *testEnv) responseLeaks(br *appliancetest.Browser, method, target string, header ...string) bool {
+func (te *linkEnv) responseLeaks(br *appliancetest.Browser, method, target string, header ...string) bool {
 	ctx, cancel := context.WithTimeout(te.t.Context(), time.Second)
 	defer cancel()
 	res, err := br.SendRaw(ctx, method, target, nil, header...)
@@ -216,7 +216,7 @@ func (te *testEnv) responseLeaks(br *appliancetest.Browser, method, target strin
 
 // checkKeyOpensNothingElse checks that the secret key in the URL of the share link l gives access
 // to that link's own target and to nothing else, at any HTTP route of the box.
-func (te *testEnv) checkKeyOpensNothingElse(ada *appliancetest.Browser, l, other testLink) {
+func (te *linkEnv) checkKeyOpensNothingElse(ada *appliancetest.Browser, l, other testLink) {
 	key, br, routes := path.Base(l.publicURL), te.oak.NewBrowser(), te.findRoutesInSource()
 	before, _ := te.openSpace(te.oak, "ada").Stat(te.t.Context(), "/")
 	if leaking, _ := te.findLeakingRoutes(ada, slices.DeleteFunc(slices.Clone(routes), func(r string) bool { return !strings.Contains(r, "{path...}") }), key, []string{"GET"}); len(leaking) < 2 {
@@ -255,7 +255,7 @@ func (te *testEnv) checkKeyOpensNothingElse(ada *appliancetest.Browser, l, other
 	}
 }
 
-func (te *testEnv) checkPasswordProtection(ada *appliancetest.Browser) {
+func (te *linkEnv) checkPasswordProtection(ada *appliancetest.Browser) {
 	l, br := te.createLink(ada, "password", "rice"), te.oak.NewBrowser()
 	br.Get(l.publicURL).WantStatus(403).WantNo("Wedding", "person ada")
 	form := []string{"Origin", "null", "Content-Type", "application/x-www-form-urlencoded"} // the headers that browsers send
@@ -278,7 +278,7 @@ func (te *testEnv) checkPasswordProtection(ada *appliancetest.Browser) {
 
 // checkLinkFollowsFile checks that a link follows its file rather than the file's name, and that
 // range requests work.
-func (te *testEnv) checkLinkFollowsFile(l testLink) {
+func (te *linkEnv) checkLinkFollowsFile(l testLink) {
 	br, own := te.oak.NewBrowser(), te.openSpace(te.oak, "ada")
 	_, err := own.Move(te.t.Context(), "/Shown/deep/film.mov", "/moved.mov", space.MoveOptions{})
 	te.must(err)
@@ -294,7 +294,7 @@ func (te *testEnv) checkLinkFollowsFile(l testLink) {
 
 // checkBandwidthLimit checks that visitors from the internet share a fraction of the uplink, and
 // that a download in progress stops when its link is revoked.
-func (te *testEnv) checkBandwidthLimit(ada *appliancetest.Browser) {
+func (te *linkEnv) checkBandwidthLimit(ada *appliancetest.Browser) {
 	te.putFile("ada", "/large.bin", make([]byte, 7_500_000))
 	l, br := te.createLink(ada, "space", "ada", "path", "/large.bin"), te.oak.NewBrowser()
 	file := br.Get(l.publicURL).Matches(`href="([^"]*/get/[^"]*)"`)[0]
@@ -316,7 +316,7 @@ func (te *testEnv) checkBandwidthLimit(ada *appliancetest.Browser) {
 	}
 }
 
-func (te *testEnv) checkKeyNotStored(l testLink) {
+func (te *linkEnv) checkKeyNotStored(l testLink) {
 	key := path.Base(l.publicURL)
 	raw, err := base32.StdEncoding.WithPadding(base32.NoPadding).DecodeString(strings.ToUpper(key))
 	te.must(err)

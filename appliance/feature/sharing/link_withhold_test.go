@@ -1,6 +1,6 @@
 //go:build !race || long
 
-package sharelink_test
+package sharing_test
 
 import (
 	"maps"
@@ -16,7 +16,7 @@ import (
 )
 
 // assertZipHas checks the comma-separated names of the files in the ZIP download of a link.
-func (te *testEnv) assertZipHas(l testLink, want string) {
+func (te *linkEnv) assertZipHas(l testLink, want string) {
 	te.t.Helper()
 	visitor := te.oak.NewBrowser()
 	files := te.unzip(visitor.Get(visitor.Get(l.publicURL).Matches(`href="([^"]*/zip/[^"]*)"`)[0]))
@@ -26,10 +26,10 @@ func (te *testEnv) assertZipHas(l testLink, want string) {
 }
 
 func TestLink_WithholdsSidecars(t *testing.T) {
-	runInCircle(t, 1, func(c *testEnv) {
+	runInLinkCircle(t, 1, func(c *linkEnv) {
 		const cue, track = "1\n00:00:01,000 --> 00:00:02,000\n", `<gpx><trkpt lat="48.85" lon="2.29"/></gpx>`
 		for name, content := range map[string]string{
-			"a.avi": "RIFF\x10\x00\x00\x00AVI LIST", "a.SRT": cue + "[latitude: 48.85]", "a.gpx": track, "a.THM": string(testPhoto(2)), "a.avi.json": "{}",
+			"a.avi": "RIFF\x10\x00\x00\x00AVI LIST", "a.SRT": cue + "[latitude: 48.85]", "a.gpx": track, "a.THM": string(recentPhoto(2)), "a.avi.json": "{}",
 			"a.en.srt": cue + "Hello", "hike.gpx": track, "list.json": "[]", "#recycle/old.txt": "deleted",
 		} {
 			c.putFile("ada", "/Trip/"+name, []byte(content))
@@ -46,7 +46,7 @@ func TestLink_WithholdsSidecars(t *testing.T) {
 }
 
 func TestLink_WithholdsPhotoExports(t *testing.T) {
-	runInCircle(t, 1, func(c *testEnv) {
+	runInLinkCircle(t, 1, func(c *linkEnv) {
 		for name, entry := range map[string]string{
 			"renamed.zip": "Takeout/Google Fotos/a.jpg", "Photos iCloud.zip": "Photos/a.jpg", "letters.zip": "a.txt", "iCloud.docx": "word/document.xml",
 		} {
@@ -57,7 +57,7 @@ func TestLink_WithholdsPhotoExports(t *testing.T) {
 }
 
 func TestLink_RedactsMotionPhotoVideo(t *testing.T) {
-	runInCircle(t, 1, func(c *testEnv) {
+	runInLinkCircle(t, 1, func(c *linkEnv) {
 		video := c.readSampleWithSecrets("film.mp4")
 		c.putFile("ada", "/motion.avif", append(c.readSampleWithSecrets("still.avif"), phototest.ISOBox("mpvd", video)...))
 		visitor := c.oak.NewBrowser()
@@ -70,10 +70,10 @@ func TestLink_RedactsMotionPhotoVideo(t *testing.T) {
 }
 
 func TestHiddenPhoto_LeavesLinksAlbumsAndSearch(t *testing.T) {
-	runInCircle(t, 1, func(c *testEnv) {
+	runInLinkCircle(t, 1, func(c *linkEnv) {
 		const path = "/Trip/private.jpg"
 		c.WaitUntil("photos can be hidden", 10*time.Minute, photoLibraryOf(c.oak).CanHide)
-		c.putFile("ada", path, testPhoto(2))
+		c.putFile("ada", path, recentPhoto(2))
 		c.putFile("ada", "/Trip/notes.txt", []byte("notes"))
 		ctx, own, shared := c.t.Context(), c.openSpace(c.oak, "ada"), c.openSpace(c.oak, c.albumName)
 		_, err := album.CopyFiles(ctx, shared, "/", own, path)

@@ -1,12 +1,11 @@
 //go:build long
 
-package appliancetest_test
+package sharing_test
 
 import (
 	"bytes"
 	"path"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -32,7 +31,7 @@ type libraryEnv struct {
 
 func withLibraryEnv(t *testing.T, fn func(*testing.T, libraryEnv)) {
 	withAlbumEnv(t, func(t *testing.T, base albumEnv) {
-		e := libraryEnv{albumEnv: base, adaID: mustAccountID(t, base.box, "ada"), bertID: mustAccountID(t, base.box, "bert")}
+		e := libraryEnv{albumEnv: base, adaID: appliancetest.MustAccountID(t, base.box, "ada"), bertID: appliancetest.MustAccountID(t, base.box, "bert")}
 		e.box.AddAccount("wren")
 		e.box.WaitSettled()
 		e.own, e.bert = testkit.Value(e.box.OpenUserSpace(t.Context(), "ada")), e.box.LoggedInBrowser("bert")
@@ -40,7 +39,7 @@ func withLibraryEnv(t *testing.T, fn func(*testing.T, libraryEnv)) {
 			testkit.Value(e.own.Remove(t.Context(), name, space.WriteOptions{}))
 		}
 		testkit.Value(e.own.EnsureFolder(t.Context(), "/Photos/Sisters"))
-		wren := circlestate.SpaceMember{Account: mustAccountID(t, e.box, "wren"), Permission: circlestate.PermissionAdd, CanEdit: true}
+		wren := circlestate.SpaceMember{Account: appliancetest.MustAccountID(t, e.box, "wren"), Permission: circlestate.PermissionAdd, CanEdit: true}
 		share := testkit.Value(albumsOf(e.box).ShareFolder(t.Context(), e.adaID, "/Photos/Sisters", []circlestate.SpaceMember{wren}))
 		e.wrens = testkit.Value(albumsOf(e.box).UserFS(wren.Account, share.SpaceName))
 		fn(t, e)
@@ -67,30 +66,16 @@ func (e libraryEnv) idOf(folder string) string {
 	return testkit.Value(e.own.Stat(e.t.Context(), folder)).NodeID.String()
 }
 
-// wantGrid checks the names of the photos in a grid, without their extensions.
-func (e libraryEnv) wantGrid(b *appliancetest.Browser, address, want string) {
-	e.t.Helper()
-	time.Sleep(time.Minute) // the box reads the photos
-	var names []string
-	for _, part := range strings.Split(b.Get(address).Body, `href="/photo/`)[1:] {
-		file, _, _ := strings.Cut(part, ".jpg")
-		names = append(names, path.Base(file))
-	}
-	if got := strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), " "); got != want {
-		e.t.Errorf("%s sees %q at %s, want %q", b.Login, got, address, want)
-	}
-}
-
 func (e libraryEnv) wantTimeline(want string) {
 	e.t.Helper()
-	e.wantGrid(e.ada, "/photos", want)
+	e.ada.WantPhotoGrid("/photos", want)
 }
 
 // wantShared checks what Bert gets, and that Ada's preview shows the same.
 func (e libraryEnv) wantShared(want string) {
 	e.t.Helper()
-	e.wantGrid(e.bert, "/photos?with="+string(e.adaID), want)
-	e.wantGrid(e.ada, "/photos?with="+string(e.adaID)+"&partner="+string(e.bertID), want)
+	e.bert.WantPhotoGrid("/photos?with="+string(e.adaID), want)
+	e.ada.WantPhotoGrid("/photos?with="+string(e.adaID)+"&partner="+string(e.bertID), want)
 }
 
 func (e libraryEnv) shareLibrary(fields ...string) {
@@ -117,7 +102,7 @@ func TestLibrary_LeavesOutWhatMembersAdd(t *testing.T) {
 		e.wantShared("own retouched saved")
 		library := "?with=" + string(e.adaID)
 		folder := e.bert.Get("/photos" + library).Matches(`href="/photo/bert([^"?]*)/own.jpg`)[0]
-		checkUnreachable(t, e.bert, folder+"/scan.jpg")
+		appliancetest.CheckUnreachable(t, e.bert, folder+"/scan.jpg")
 		e.bert.Get("/photos/search"+library).WantNo("Midwife", "Rome")
 		e.ada.Get("/photos/search").WantNo("Midwife", "Rome")
 
@@ -138,7 +123,7 @@ func TestLibrary_LeavesOutWhatMembersAdd(t *testing.T) {
 		e.ada.PostForm("/photos/partner", "what", "show", "who", "folder-"+e.idOf("/Photos/Sisters"))
 		e.wantTimeline("own own-edited retouched saved")
 		e.wantShared("own")
-		checkUnreachable(t, e.bert, folder+"/own-edited.jpg")
+		appliancetest.CheckUnreachable(t, e.bert, folder+"/own-edited.jpg")
 		e.ada.Get("/photos/partner").Submit("@partner.timeline.remove")
 		testkit.Value(e.own.Copy(t.Context(), "/Photos/scan.jpg", "/Photos/copy.jpg", space.CopyOptions{}))
 		e.wantTimeline("copy own retouched saved")
@@ -194,13 +179,13 @@ func TestPartner_GetsTheChosenFolders(t *testing.T) {
 		e.put(e.own, "/Photos/2020/beach.jpg", libraryPhoto(2))
 		e.put(e.own, "/loose.jpg", libraryPhoto(3))
 		preview := "/photos/partner/preview?who=" + string(e.bertID)
-		e.wantGrid(e.ada, preview, "beach")
-		e.wantGrid(e.ada, preview+"&folders=all", "a loose payslip")
+		e.ada.WantPhotoGrid(preview, "beach")
+		e.ada.WantPhotoGrid(preview+"&folders=all", "a loose payslip")
 		e.shareLibrary()
 		e.put(e.own, "/InstantUpload/Camera/phone.jpg", libraryPhoto(4))
 		e.move(e.own, "/Photos", "/Pictures")
 		e.wantShared("beach phone")
-		checkUnreachable(t, e.bert, "/.shared/"+string(e.adaID)+"/"+e.idOf("/Documents")+"/payslip.jpg")
+		appliancetest.CheckUnreachable(t, e.bert, "/.shared/"+string(e.adaID)+"/"+e.idOf("/Documents")+"/payslip.jpg")
 		e.ada.Get("/").WantNo("@partner.review.keep")
 
 		e.ada.PostForm("/photos/several", "what", "archive", "pick", "/Documents/payslip.jpg", "back", "/photos")

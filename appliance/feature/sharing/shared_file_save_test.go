@@ -1,6 +1,6 @@
 //go:build !race || long
 
-package albumsui_test
+package sharing_test
 
 import (
 	"net/http"

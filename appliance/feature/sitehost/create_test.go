@@ -1,6 +1,6 @@
 //go:build long
 
-package site_test
+package sitehost_test
 
 import (
 	"errors"
@@ -18,8 +18,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// testEnv is a single box with three users.
-type testEnv struct {
+// createEnv is a single box with three users.
+type createEnv struct {
 	*testing.T
 	site.Sites
 	box             *appliancetest.Box
@@ -34,7 +34,7 @@ func TestSites_NamesAudiencesDomainsAndOwnership(t *testing.T) {
 		b.AddAccount("ben")
 		b.AddAccount("cleo")
 		w.WaitUntil("there are sites", time.Minute, func() bool { return sitesOf(b).CheckCanCommit() == nil })
-		r := testEnv{T: t, Sites: sitesOf(b), box: b}
+		r := createEnv{T: t, Sites: sitesOf(b), box: b}
 		for login, id := range map[string]*ident.AccountID{"anna": &r.anna, "ben": &r.ben, "cleo": &r.cleo} {
 			a, err := b.Circle().Account(login)
 			r.assertErrorIs(err, nil)
@@ -47,21 +47,21 @@ func TestSites_NamesAudiencesDomainsAndOwnership(t *testing.T) {
 	})
 }
 
-func (e testEnv) assertErrorIs(got, want error) {
+func (e createEnv) assertErrorIs(got, want error) {
 	e.Helper()
 	if !errors.Is(got, want) {
 		e.Fatalf("got %v, want %v", got, want)
 	}
 }
 
-func (e testEnv) createSite(user ident.AccountID, title string) site.Site {
+func (e createEnv) createSite(user ident.AccountID, title string) site.Site {
 	e.Helper()
 	s, err := e.Create(e.Context(), user, site.CreateOptions{Title: title, IdempotencyKey: title})
 	e.assertErrorIs(err, nil)
 	return s
 }
 
-func (e testEnv) checkNameDerivation() {
+func (e createEnv) checkNameDerivation() {
 	if first, again := e.createSite(e.anna, "Eggs"), e.createSite(e.anna, "Eggs"); first.Name != "eggs" || again.ID != first.ID {
 		e.Errorf("one wish made %+v and %+v", first, again)
 	}
@@ -77,7 +77,7 @@ func (e testEnv) checkNameDerivation() {
 	}
 }
 
-func (e testEnv) checkAudiences() {
+func (e createEnv) checkAudiences() {
 	for audience, want := range map[circlestate.SiteAudience]string{
 		circlestate.AudienceMembers: "true false false", circlestate.AudienceCircle: "true true false", circlestate.AudienceLinkHolders: "true true false", circlestate.AudiencePublic: "true true true",
 	} {
@@ -92,7 +92,7 @@ func (e testEnv) checkAudiences() {
 	e.assertErrorIs(err, space.ErrNotFound)
 }
 
-func (e testEnv) checkDomainIsExclusive() {
+func (e createEnv) checkDomainIsExclusive() {
 	const domain = "www.eggs.example"
 	other := e.createSite(e.ben, "Hens")
 	e.assertErrorIs(e.AddDomain(e.Context(), e.anna, "eggs", "no domain"), site.ErrInvalidDomain)
@@ -109,7 +109,7 @@ func (e testEnv) checkDomainIsExclusive() {
 	}
 }
 
-func (e testEnv) checkSiteOutlivesEditors() {
+func (e createEnv) checkSiteOutlivesEditors() {
 	s := e.createSite(e.ben, "Choir")
 	e.assertErrorIs(e.Leave(e.Context(), e.ben, s.Name), sharedspace.ErrNoSuccessor)
 	e.assertErrorIs(e.box.Circle().RemoveAccount(e.Context(), "ben"), nil)

@@ -1,6 +1,6 @@
 //go:build long
 
-package access_test
+package sitehost_test
 
 import (
 	"fmt"

@@ -1,6 +1,6 @@
 //go:build !race || long
 
-package sitesui_test
+package websites_test
 
 import (
 	"encoding/json"

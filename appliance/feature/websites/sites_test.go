@@ -1,6 +1,6 @@
 //go:build !race || long
 
-package sitesui_test
+package websites_test
 
 import (
 	"bytes"
@@ -27,7 +27,7 @@ func TestSites_FullLifecycle(t *testing.T) {
 		for _, step := range []func(testEnv){
 			checkStarterIsPublishedImmediately, checkAudiencesAreEnforced, checkPublishAndUndo, checkUnsavedTextIsPreserved, checkImageMetadataIsStripped, checkAddAndRemovePages,
 			checkInvitationAsksForDetails, checkInvitationIsEditedWithFields, checkPhotoIsPickedWithoutLocation, checkOnlyOneUndoIsOffered, checkFileEncodingIsPreserved, checkPreviewIsInert, checkAppLinksBack,
-			checkUploadsArePublished, checkUploadShowsWarnings, checkDraftPageCanBeMadeVisible, checkSourceFolderStaysPrivate, checkCalendarFoldersAreProtected, checkKeeperDisablesSite, checkDeleteAndRestoreSite, checkOrphanedSiteTransfer, checkFirstSaveCopiesNothing, checkPartitionedBoxExplainsLimits,
+			checkUploadsArePublished, checkUploadShowsWarnings, checkDraftPageCanBeMadeVisible, checkSourceFolderStaysPrivate, checkKeeperDisablesSite, checkDeleteAndRestoreSite, checkOrphanedSiteTransfer, checkFirstSaveCopiesNothing, checkPartitionedBoxExplainsLimits,
 		} {
 			step(c)
 			c.waitForReplication()
@@ -334,22 +334,4 @@ func checkUploadShowsWarnings(c testEnv) {
 	c.ada.PostForm("/site/blog", "what", "unlinked", "version", p.Field("version")).WantText("@sites.check.unlinked.done").WantNo("@sites.check.unlinked.do")
 	c.ada.Get("/~blog/_a.txt").WantText("Page not found")
 	c.ada.PostForm("/site/blog/more", "what", "end")
-}
-
-func checkCalendarFoldersAreProtected(c testEnv) {
-	const defaultCollection = "Personal"
-	for folder, link := range map[string]string{"Calendars": `href="/calendar">Open Calendar`, "Contacts": `href="/contacts">Open Contacts`} {
-		folderPath, publishLink := "/files/ada/"+folder, "/sites/new?folder=%2F"+folder
-		c.ada.PostForm("/files/ada?do=mkdir", "folder", folder)
-		c.ada.Get(folderPath).WantText("@sites.folder") // an empty folder is an ordinary one
-		c.ada.PostForm(folderPath+"?do=mkdir", "folder", defaultCollection)
-		for _, listing := range []string{"/files/ada", folderPath, folderPath + "/" + defaultCollection} {
-			c.ada.Get(listing).WantNo(publishLink)
-		}
-		p := c.ada.PostForm(folderPath + "?do=remove").WantText("all your devices")
-		p.Matches(`(?s)<h1>(Can’t delete this here)</h1>.*` + link)
-		if p.StatusCode != http.StatusForbidden {
-			c.t.Errorf("deleting %s has status %d", folder, p.StatusCode)
-		}
-	}
 }

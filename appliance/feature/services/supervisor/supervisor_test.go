@@ -41,7 +41,7 @@ type execution struct {
 }
 
 // testRunner is a supervisor with the agent of its box. It implements lease.Bucket with the
-// behavior that the methods of raftnode.Space document. The tests of package servicehost use real
+// behavior that the methods of raftnode.Space document. The tests of package services use real
 // buckets.
 type testRunner struct {
 	*testService

@@ -1,4 +1,4 @@
-package handover_test
+package services_test
 
 import (
 	"os"

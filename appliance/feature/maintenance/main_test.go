@@ -1,6 +1,4 @@
-//go:build long
-
-package album_test
+package maintenance_test
 
 import (
 	"os"

@@ -1,6 +1,6 @@
 //go:build long
 
-package access_test
+package sitehost_test
 
 import (
 	"testing"
@@ -13,12 +13,20 @@ import (
 	"redhen/appliance/feature/sitehost"
 	"redhen/appliance/feature/sitehost/access"
 	"redhen/appliance/feature/sitehost/site"
+	"redhen/provision/testtier/testkit"
 )
 
-// newSimulation returns a simulated network whose boxes have all features, unless cfg names others.
+var must = testkit.Must
+
+// testFeatures gives a box all features.
+func testFeatures(*appliancetest.Box) core.FeatureList {
+	return appliance.Features(appliance.Options{})
+}
+
+// newSimulation returns a simulated network whose boxes have testFeatures, unless cfg names others.
 func newSimulation(t testing.TB, cfg appliancetest.Config) *appliancetest.Env {
 	if cfg.Features == nil {
-		cfg.Features = func(*appliancetest.Box) core.FeatureList { return appliance.Features(appliance.Options{}) }
+		cfg.Features = testFeatures
 	}
 	return appliancetest.New(t, cfg)
 }

@@ -1,6 +1,6 @@
-//go:build long
+//go:build !race || long
 
-package site_test
+package websites_test
 
 import (
 	"testing"
@@ -12,10 +12,15 @@ import (
 	"redhen/appliance/feature/sitehost/site"
 )
 
-// newSimulation returns a simulated network whose boxes have all features, unless cfg names others.
+// testFeatures gives a box all features.
+func testFeatures(*appliancetest.Box) core.FeatureList {
+	return appliance.Features(appliance.Options{})
+}
+
+// newSimulation returns a simulated network whose boxes have testFeatures, unless cfg names others.
 func newSimulation(t testing.TB, cfg appliancetest.Config) *appliancetest.Env {
 	if cfg.Features == nil {
-		cfg.Features = func(*appliancetest.Box) core.FeatureList { return appliance.Features(appliance.Options{}) }
+		cfg.Features = testFeatures
 	}
 	return appliancetest.New(t, cfg)
 }

@@ -1,4 +1,4 @@
-package albumsui_test
+package websites_test
 
 import (
 	"os"

@@ -1,6 +1,6 @@
 //go:build !race || long
 
-package handover_test
+package encryption_test
 
 import (
 	"testing"
@@ -10,12 +10,20 @@ import (
 	"redhen/appliance/core"
 	"redhen/appliance/feature/handovers"
 	"redhen/appliance/feature/handovers/handover"
+	"redhen/provision/testtier/testkit"
 )
 
-// newSimulation returns a simulated network whose boxes have all features, unless cfg names others.
+var must = testkit.Must
+
+// testFeatures gives a box all features.
+func testFeatures(*appliancetest.Box) core.FeatureList {
+	return appliance.Features(appliance.Options{})
+}
+
+// newSimulation returns a simulated network whose boxes have testFeatures, unless cfg names others.
 func newSimulation(t testing.TB, cfg appliancetest.Config) *appliancetest.Env {
 	if cfg.Features == nil {
-		cfg.Features = func(*appliancetest.Box) core.FeatureList { return appliance.Features(appliance.Options{}) }
+		cfg.Features = testFeatures
 	}
 	return appliancetest.New(t, cfg)
 }

@@ -1,6 +1,4 @@
-//go:build long
-
-package access_test
+package handovers_test
 
 import (
 	"os"

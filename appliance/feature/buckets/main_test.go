@@ -1,4 +1,4 @@
-package sharelink_test
+package buckets_test
 
 import (
 	"os"

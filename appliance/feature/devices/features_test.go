@@ -1,6 +1,6 @@
 //go:build !race || long
 
-package albumsui_test
+package devices_test
 
 import (
 	"testing"
@@ -10,22 +10,24 @@ import (
 	"redhen/appliance/core"
 	"redhen/appliance/feature/albums"
 	"redhen/appliance/feature/albums/album"
-	"redhen/appliance/feature/photos"
-	"redhen/appliance/feature/photos/photolib"
+	"redhen/provision/testtier/testkit"
 )
 
-// newSimulation returns a simulated network whose boxes have all features, unless cfg names others.
+var must = testkit.Must
+
+// testFeatures gives a box all features.
+func testFeatures(*appliancetest.Box) core.FeatureList {
+	return appliance.Features(appliance.Options{})
+}
+
+// newSimulation returns a simulated network whose boxes have testFeatures, unless cfg names others.
 func newSimulation(t testing.TB, cfg appliancetest.Config) *appliancetest.Env {
 	if cfg.Features == nil {
-		cfg.Features = func(*appliancetest.Box) core.FeatureList { return appliance.Features(appliance.Options{}) }
+		cfg.Features = testFeatures
 	}
 	return appliancetest.New(t, cfg)
 }
 
 func albumsOf(b appliancetest.AnyBox) album.Albums {
 	return appliancetest.Module[*albums.Module](b).Albums
-}
-
-func photoLibraryOf(b appliancetest.AnyBox) *photolib.Library {
-	return appliancetest.Module[*photos.Module](b).Library
 }

@@ -1,6 +1,6 @@
-//go:build long
+//go:build !race || long
 
-package servicehost_test
+package services_test
 
 import (
 	"testing"
@@ -18,12 +18,20 @@ import (
 	"redhen/appliance/feature/services/servicehost"
 	"redhen/appliance/feature/sitehost"
 	"redhen/appliance/feature/sitehost/site"
+	"redhen/provision/testtier/testkit"
 )
 
-// newSimulation returns a simulated network whose boxes have all features, unless cfg names others.
+var must = testkit.Must
+
+// testFeatures gives a box all features.
+func testFeatures(*appliancetest.Box) core.FeatureList {
+	return appliance.Features(appliance.Options{})
+}
+
+// newSimulation returns a simulated network whose boxes have testFeatures, unless cfg names others.
 func newSimulation(t testing.TB, cfg appliancetest.Config) *appliancetest.Env {
 	if cfg.Features == nil {
-		cfg.Features = func(*appliancetest.Box) core.FeatureList { return appliance.Features(appliance.Options{}) }
+		cfg.Features = testFeatures
 	}
 	return appliancetest.New(t, cfg)
 }
@@ -40,6 +48,10 @@ func servicesOf(b appliancetest.AnyBox) service.Registry {
 	return appliancetest.Module[*services.Module](b).Registry
 }
 
+func handoverManagerOf(b appliancetest.AnyBox) *handover.Manager {
+	return appliancetest.Module[*handovers.Module](b).Manager
+}
+
 func serviceHostOf(b appliancetest.AnyBox) *servicehost.Host {
 	return appliancetest.Module[*services.Module](b).Host
 }
@@ -48,6 +60,6 @@ func programHostOf(b appliancetest.AnyBox) *hosting.Host {
 	return appliancetest.Module[*services.Module](b).ProgramHost
 }
 
-func handoverManagerOf(b appliancetest.AnyBox) *handover.Manager {
-	return appliancetest.Module[*handovers.Module](b).Manager
+func featuresWith(options services.Options) core.FeatureList {
+	return appliance.Features(appliance.Options{Services: options})
 }

@@ -1,4 +1,4 @@
-package s3_test
+package encryption_test
 
 import (
 	"os"

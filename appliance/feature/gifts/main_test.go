@@ -1,4 +1,4 @@
-package sitesui_test
+package gifts_test
 
 import (
 	"os"

@@ -1,6 +1,4 @@
-//go:build long
-
-package site_test
+package backups_test
 
 import (
 	"os"

@@ -1,6 +1,6 @@
 //go:build !race || long
 
-package sharelink_test
+package sharing_test
 
 import (
 	"testing"
@@ -14,12 +14,20 @@ import (
 	"redhen/appliance/feature/photos/photolib"
 	"redhen/appliance/feature/sharing"
 	"redhen/appliance/feature/sharing/sharelink"
+	"redhen/provision/testtier/testkit"
 )
 
-// newSimulation returns a simulated network whose boxes have all features, unless cfg names others.
+var must = testkit.Must
+
+// testFeatures gives a box all features.
+func testFeatures(*appliancetest.Box) core.FeatureList {
+	return appliance.Features(appliance.Options{})
+}
+
+// newSimulation returns a simulated network whose boxes have testFeatures, unless cfg names others.
 func newSimulation(t testing.TB, cfg appliancetest.Config) *appliancetest.Env {
 	if cfg.Features == nil {
-		cfg.Features = func(*appliancetest.Box) core.FeatureList { return appliance.Features(appliance.Options{}) }
+		cfg.Features = testFeatures
 	}
 	return appliancetest.New(t, cfg)
 }

@@ -1,0 +1,30 @@
+//go:build !race || long
+
+package maintenance_test
+
+import (
+	"testing"
+
+	"redhen/appliance"
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/core"
+	"redhen/appliance/feature/maintenance"
+	"redhen/appliance/feature/maintenance/drill"
+)
+
+// testFeatures gives a box all features.
+func testFeatures(*appliancetest.Box) core.FeatureList {
+	return appliance.Features(appliance.Options{})
+}
+
+// newSimulation returns a simulated network whose boxes have testFeatures, unless cfg names others.
+func newSimulation(t testing.TB, cfg appliancetest.Config) *appliancetest.Env {
+	if cfg.Features == nil {
+		cfg.Features = testFeatures
+	}
+	return appliancetest.New(t, cfg)
+}
+
+func drillRunnerOf(b appliancetest.AnyBox) *drill.Runner {
+	return appliancetest.Module[*maintenance.Module](b).Drills
+}

@@ -1,0 +1,12 @@
+//go:build long
+
+package sitehost_test
+
+import (
+	"os"
+	"testing"
+
+	"redhen/provision/testtier"
+)
+
+func TestMain(m *testing.M) { os.Exit(testtier.RunSimulations(m)) }
