@@ -383,7 +383,7 @@ func (d *decade) runBackup() {
 	}
 	newest := d.backup.WantFiles()
 	for _, old := range d.oldCodes {
-		if list, _ := (backupstest.Directory{d.t, d.backup.Path, old}).Snapshots(); len(list) > 0 && list[len(list)-1].Sequence == newest.Sequence {
+		if list, _ := (backupstest.Directory{T: d.t, Path: d.backup.Path, Code: old}).Snapshots(); len(list) > 0 && list[len(list)-1].Sequence == newest.Sequence {
 			d.t.Fatal("a replaced code opens the newest backup")
 		}
 	}

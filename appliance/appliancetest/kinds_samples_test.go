@@ -379,7 +379,7 @@ func (o *sampleOwner) createCredential(k *datakind.Kind, s *kindSample) bool {
 	case datakind.AlbumLinks:
 		o.createLink(o.samples[datakind.Albums].space, "/")
 	case datakind.ProgramSecrets:
-		h := servicestest.HostedRecords{o.t, o.login + "-forum", o.id, o.samples[datakind.Programs].space}
+		h := servicestest.HostedRecords{T: o.t, Name: o.login + "-forum", Manager: o.id, ID: o.samples[datakind.Programs].space}
 		err = h.Edit(o.box, func(p *circlestate.Program) { p.Env = append(p.Env, servicestest.SecretVariable("KEY", s.trace)) })
 		s.state = h.Environment
 	case datakind.ClientSecrets:

@@ -60,7 +60,7 @@ func TestBackupPages_FolderAndCode(t *testing.T) {
 		anna.Get("/backups").WantText("@backup.state.same-disk").Submit("@backups.check").WantText("@backups.check.done")
 		w.WaitUntil("the check has ended", time.Minute, func() bool { return !backupsOf(mill).Report(nil)[0].LastFullCheck.Before(pressed) })
 		anna.WaitForText("/backups", "@backups.check.passed")
-		backupstest.Directory{t, dir, code}.WantFiles(photo)
+		backupstest.Directory{T: t, Path: dir, Code: code}.WantFiles(photo)
 
 		old := backupstest.ConfirmAs(anna, anna.Get("/backups").Click("@backups.code.show"), "@lock.continue")
 		replaced := backupstest.ConfirmAs(anna, anna.Get("/backups").Click("@backups.code.new"), "@lock.continue")

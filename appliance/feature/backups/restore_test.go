@@ -384,7 +384,7 @@ func TestRestore_PagesRestoreEncryptedCircleFromUSBDisk(t *testing.T) {
 		mill := appliancetest.StartBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
 		mill.MustWrite("anna", "/photo", photo)
 		mill.TurnLockingOn()
-		dir := backupstest.Directory{t, filepath.Join(disk, "redhen-backup", "henhouse"), ""}
+		dir := backupstest.Directory{T: t, Path: filepath.Join(disk, "redhen-backup", "henhouse"), Code: ""}
 		_, err := backupsOf(mill).Add(t.Context(), backup.Target{Kind: backup.Directory, Path: dir.Path})
 		must(t, err)
 		backupstest.MustRun(t, mill)

@@ -92,7 +92,7 @@ func TestBackup_TheftReplacesTheCode(t *testing.T) {
 			must(t, err)
 		}
 		v.WaitUntil("the status asks for the new code", 5*time.Minute, func() bool { return hasBackupFault(t, mill, status.CodeBackupCodeUnsaved) })
-		dir := backupstest.Directory{t, old.Path, appliancetest.AtSocket(t, mill, backupapi.GetBackupCode, backupstest.SignedRequest(mill, backupapi.BackupRequest{})).Code}
+		dir := backupstest.Directory{T: t, Path: old.Path, Code: appliancetest.AtSocket(t, mill, backupapi.GetBackupCode, backupstest.SignedRequest(mill, backupapi.BackupRequest{})).Code}
 		if _, err := dir.Snapshots(); !errors.Is(err, format.ErrWrongCode) || !backupsOf(mill).Report(nil)[0].NeedsOldCode || hasBackupFault(t, mill, status.CodeBackupCodeUnsaved) {
 			t.Errorf("before the next run, the new code gives %v", err)
 		}

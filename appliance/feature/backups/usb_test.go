@@ -54,7 +54,7 @@ func TestBackupDisk_RunsAtEachPluggingIn(t *testing.T) {
 		hardware.PlugIn("Chosen", removable.ExFAT, chosen)
 		waitFor(status.DiskRemovable, 2)
 		code := testkit.Value(backupsOf(mill).Code(""))
-		backupstest.Directory{t, store.Find(chosen)[0], code.String()}.WantFiles(photo)
+		backupstest.Directory{T: t, Path: store.Find(chosen)[0], Code: code.String()}.WantFiles(photo)
 
 		mill.Stop()
 		mill.Start()

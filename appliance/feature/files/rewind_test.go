@@ -27,7 +27,7 @@ func withRewindBox(t *testing.T, send func(context.Context, mail.Server, mail.Me
 		w.WaitUntil("level 4", time.Minute, func() bool { return box.RaftNode().CircleFormatLevel() >= 4 })
 		fs, err := box.OpenUserSpace(t.Context(), "zoe")
 		must(t, err)
-		fn(t, box, appliancetest.RewindFiles{t, fs})
+		fn(t, box, appliancetest.RewindFiles{T: t, FS: fs})
 	})
 }
 
@@ -67,7 +67,7 @@ func TestRewind_SharedFolderNeedsManager(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		fs, err := albumsOf(box).UserFS(zoe, shared.SpaceName)
 		must(t, err)
-		files, url := appliancetest.RewindFiles{t, fs}, "/rewind/"+shared.SpaceName
+		files, url := appliancetest.RewindFiles{T: t, FS: fs}, "/rewind/"+shared.SpaceName
 		files.MustPut("/photo", "1")
 		files.MustPut("/locked", "1")
 		time.Sleep(time.Second)

@@ -80,7 +80,7 @@ func TestProgramRecords_SettingsAndSecrets(t *testing.T) {
 		} {
 			wantErrorCode(t, h.Edit(box, change), "hosted-"+code)
 		}
-		wantErrorCode(t, servicestest.HostedRecords{t, "wiki", appliancetest.MustAccountID(t, box, "anna"), h.ID}.Install(box), "service-unknown")
+		wantErrorCode(t, servicestest.HostedRecords{T: t, Name: "wiki", Manager: appliancetest.MustAccountID(t, box, "anna"), ID: h.ID}.Install(box), "service-unknown")
 		want(" KEY=second")
 
 		_, _, err = registry.AddRunner(ctx, robin, "wiki", "")
@@ -88,7 +88,7 @@ func TestProgramRecords_SettingsAndSecrets(t *testing.T) {
 		_, err = registry.Create(ctx, robin, "notes", service.Change{})
 		_, _, tokenErr := registry.AddRunner(ctx, robin, "notes", "")
 		must(t, errors.Join(err, tokenErr))
-		wantErrorCode(t, servicestest.HostedRecords{t, "notes", robin, 0}.Install(box), "hosted-has-runners")
+		wantErrorCode(t, servicestest.HostedRecords{T: t, Name: "notes", Manager: robin, ID: 0}.Install(box), "hosted-has-runners")
 
 		must(t, errors.Join(registry.Remove(ctx, robin, "wiki"), registry.Restore(ctx, robin, "wiki")))
 		want(" KEY=second")
@@ -104,7 +104,7 @@ func TestProgramRecords_SettingsAndSecrets(t *testing.T) {
 
 		for i := range service.MaxTotalSecretsSize / 30000 {
 			_, err := registry.Create(ctx, robin, fmt.Sprint("big", i), service.Change{})
-			if err = errors.Join(err, servicestest.HostedRecords{t, fmt.Sprint("big", i), robin, 0}.Install(box, servicestest.SecretVariable("KEY", strings.Repeat("x", 30000)))); err != nil {
+			if err = errors.Join(err, servicestest.HostedRecords{T: t, Name: fmt.Sprint("big", i), Manager: robin, ID: 0}.Install(box, servicestest.SecretVariable("KEY", strings.Repeat("x", 30000)))); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -116,7 +116,7 @@ func TestProgramRecords_SettingsAndSecrets(t *testing.T) {
 func TestProgramRecords_StoreWorksAtEveryBoxAndOutlivesInstaller(t *testing.T) {
 	appliancetest.WithDatedCircle(t, testFeatures, []string{"anna", "bela"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
 		t, ctx := v.T, v.T.Context()
-		h := servicestest.HostedRecords{t, "wiki", appliancetest.MustAccountID(t, boxes[0], "robin"), ident.NewShardID()}
+		h := servicestest.HostedRecords{T: t, Name: "wiki", Manager: appliancetest.MustAccountID(t, boxes[0], "robin"), ID: ident.NewShardID()}
 		replicas, err := boxes[0].RaftNode().InitialReplicas(h.ID, h.Manager, 1)
 		must(t, err)
 		must(t, sitesOf(boxes[0]).CommitCommand(ctx, circlestate.Command{CreateSpace: &circlestate.SpaceSpec{Replicas: replicas, Space: circlestate.Space{
