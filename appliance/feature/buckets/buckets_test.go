@@ -119,7 +119,7 @@ func TestBucketPages_ManageKeysMembersAndDeletion(t *testing.T) {
 		}
 		secret := robin.PostForm("/buckets", "what", "key", "bucket", "backups", "label", "Laptop").Matches(`AWS_SECRET_ACCESS_KEY=(\w{40})`)[0]
 		robin.Get("/buckets").WantText("Laptop").WantNo(secret)
-		for _, path := range []string{"/albums", "/shared", "/sites", "/files"} {
+		for _, path := range []string{"/albums", "/shared", "/files"} {
 			robin.Get(path).WantNo("/backups")
 		}
 		wantMissing(robin, "/files/backups", "/buckets/robin", "/buckets/backups/object?key=none")

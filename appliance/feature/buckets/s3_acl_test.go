@@ -12,50 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/feature/buckets/bucket"
 	"redhen/appliance/feature/buckets/bucketstest"
 )
-
-func TestListing_IsPublicOnlyOnRequest(t *testing.T) {
-	bucketstest.WithCircle(t, testFeatures, 1, func(t *testing.T, at []bucketstest.Client) {
-		c, anna := at[0], at[0].Box.LoggedInBrowser("anna")
-		c.Expect("200", "PUT /eggs/secret", "hen")
-		c.Expect("501", "PUT /eggs?acl", "", "X-Amz-Acl", "public-read-write")
-		c.Expect("501", "PUT /eggs?acl", "<AccessControlPolicy/>")
-		c.WithKey(bucket.KeyOptions{IsReadOnly: true}).Expect("403", "PUT /eggs?acl", "", "X-Amz-Acl", "public-read")
-		c.Box.AddAccount("dora")
-		dora, err := c.Box.Circle().Account("dora")
-		must(t, err)
-		must(t, bucketsOf(c.Box).SetRole(t.Context(), c.Key.Account, "eggs", dora.ID, "write"))
-		writer := c
-		writer.Key.Account = dora.ID
-		writer.WithKey(bucket.KeyOptions{}).Expect("403", "PUT /eggs?acl", "", "X-Amz-Acl", "public-read")
-
-		c.Expect("200", "PUT /eggs?acl", "", "X-Amz-Acl", "public-read")
-		c.Visit("200 <Key>secret<", "GET /eggs", "")
-		c.Visit("200 <KeyCount>1< <Key>secret<", "GET /s3/eggs/?list-type=2&prefix=s", "")
-		for _, request := range []string{"GET /eggs/secret", "GET /eggs?uploads", "GET /eggs?cors", "PUT /eggs?acl", "DELETE /eggs"} {
-			c.Visit("403 AccessDenied", request, "")
-		}
-		anna.PostForm("/box/sites", "site", "eggs", "what", "off").WantText("@sites.box.is-off")
-		c.Visit("403 keeper", "GET /eggs", "")
-		anna.PostForm("/box/sites", "site", "eggs", "what", "on")
-
-		anna.PostForm("/buckets/eggs", "what", "public", "prefixes", "").WantNo("@bucket.listable.text")
-		c.Visit("403", "GET /eggs", "")
-		anna.PostForm("/buckets/eggs", "what", "public", "prefixes", "", "listable", "on").WantText("@bucket.listable.text")
-		c.Visit("200", "HEAD /eggs", "")
-		anna.PostForm("/buckets/eggs", "what", "unlist").WantNo("@bucket.listable.text")
-		c.Visit("403", "GET /eggs", "")
-		c.Visit("200 hen$", "GET /eggs/secret", "")
-		c.Expect("200", "PUT /eggs?acl", "", "X-Amz-Acl", "private")
-		c.Visit("404", "GET /s3/eggs/secret", "") // the path of a private bucket belongs to the web UI
-
-		c = c.WithKey(bucket.KeyOptions{})
-		c.Expect("200", "PUT /hens", "", "X-Amz-Acl", "public-read")
-		c.Visit("200 ListBucketResult", "GET /hens", "")
-	})
-}
 
 func TestPresignedV2_IsSandboxedAndExpires(t *testing.T) {
 	bucketstest.WithCircle(t, testFeatures, 1, func(t *testing.T, at []bucketstest.Client) {

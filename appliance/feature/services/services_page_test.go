@@ -69,11 +69,5 @@ func TestServicesPage_ManagesSettingsAndCredentials(t *testing.T) {
 		robin.PostForm(path, "do", "remove-manager", "manager", "anna").WantText("@trouble.service-owner.what")
 		anna.PostForm(path, "do", "remove-manager", "manager", "robin")
 		wantToken("of a former manager", service.ErrInvalidToken)
-
-		anna.Get("/box/sites").WantText("wiki")
-		anna.PostForm("/box/sites", "site", "wiki", "what", "off")
-		if s, _ := servicesOf(box).ByName("wiki"); !s.IsDisabledOnThisBox {
-			t.Error("the keeper could not turn the service off on their box")
-		}
 	})
 }

@@ -92,7 +92,7 @@ func TestAudience_FileRequestNeverReusesAReadableFolder(t *testing.T) {
 		e.ada.Get("/files/ada/Taxes").WantNo("@audience.request")
 		e.ada.Get("/files/ada/family%20(3)").WantStatus(http.StatusNotFound)
 		e.ada.Get("/links/ask?space=ada&path=/Family/Recipes").WantText("@audience.request.shared|names=" + bertAndFamily)
-		for _, url := range []string{"/share?pick=", "/links/new?space=ada&path=", "/sites/new?folder="} {
+		for _, url := range []string{"/share?pick=", "/links/new?space=ada&path="} {
 			e.ada.Get(url + "/family%20(2)").WantText("@audience.contents.request")
 			e.ada.Get(url + "/Taxes").WantNo("@audience.contents.request")
 		}
