@@ -11,7 +11,6 @@ import (
 	"redhen/appliance/frontend/dav"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/screen"
-	"redhen/appliance/frontend/web"
 	"redhen/appliance/health/rules"
 	"redhen/board/panel"
 	"redhen/provision/ident"
@@ -100,9 +99,9 @@ func (fs *features) all() []*core.Feature {
 	return nil
 }
 
-func (fs *features) pages() (pages web.Features) {
+func (fs *features) pages() (pages []page.Routes) {
 	for _, f := range fs.all() {
-		pages.Routes = append(pages.Routes, f.Pages...)
+		pages = append(pages, f.Pages...)
 	}
 	return pages
 }

@@ -66,9 +66,8 @@ func (a *Appliance) openFrontends() (err error) {
 	if !a.cfg.ServesHTTP() {
 		return nil
 	}
-	cfg, pages := a.frontends.webConfig(a.isValidClaimCode), a.features.pages()
-	addPendingPages(a.modules, &cfg, &pages)
-	if a.frontends.webServer, err = web.New(cfg, pages); err != nil {
+	cfg := a.frontends.webConfig(a.isValidClaimCode)
+	if a.frontends.webServer, err = web.New(cfg, a.features.pages()...); err != nil {
 		return fmt.Errorf("listen for the web UI: %w", err)
 	}
 	return nil

@@ -25,7 +25,8 @@ func (f *frontends) webConfig(isValidClaimCode func(string) bool) web.Config {
 		ListNearbyBoxes: func() []ident.BoxID { return lanPeers(f.core.Host.LinkStatuses(), lan.CurrentInterfaces()) },
 		Now:             f.localTime, MonotonicNow: time.Now, Logger: f.log,
 		Power: f.cfg.Power, OnSetup: f.setupLanguage.save, OnPasswordLogin: f.features.onPasswordLogin,
-		IsCatchingUp: f.core.Node.IsAnyShardBehind,
+		OnUserActivity: f.features.onUserActivity,
+		IsCatchingUp:   f.core.Node.IsAnyShardBehind,
 	}
 	if f.core.IsKeyless {
 		cfg.ReadOnlyReason = f.condition.degradedReason

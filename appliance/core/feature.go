@@ -31,7 +31,7 @@ type Feature struct {
 	HostedSites gateway.HostedSites
 	Health      Health
 
-	// OnUserActivity is called when a user has authenticated in person.
+	// OnUserActivity is called when a user has authenticated in person, or has opened a page.
 	OnUserActivity func(ident.AccountID)
 	// OnPasswordLogin is called after a login with the login form, before the response is written.
 	OnPasswordLogin func(*page.Request) error

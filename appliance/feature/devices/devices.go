@@ -22,14 +22,13 @@ import (
 // Module is the feature.
 type Module struct {
 	core.Feature
-	Tracker      *device.Tracker
-	ConnectPages *connectui.Pages
+	Tracker *device.Tracker
 }
 
 // New returns the feature.
 func New(c *core.Core, browser *files.Module) *Module {
 	m := &Module{Tracker: newTracker(c)}
-	m.ConnectPages = &connectui.Pages{
+	pages := &connectui.Pages{
 		AppPasswords:          c.Circle,
 		AccountFinder:         c.Circle,
 		LoginFlows:            c.Authenticator,
@@ -42,6 +41,7 @@ func New(c *core.Core, browser *files.Module) *Module {
 	}
 	m.Feature = core.Feature{
 		Name:    "devices",
+		Pages:   core.PagesOf(pages),
 		Workers: []core.Worker{{Name: "device status", Run: m.Tracker.Run}},
 		Protocol: core.Protocol{
 			Middleware: map[core.Stage]func(http.Handler) http.Handler{core.StageDevices: m.Tracker.Middleware},

@@ -51,7 +51,7 @@ const downloadAllPath = "/going/zip"
 
 // Routes returns the handlers and templates of the pages.
 func (p *Pages) Routes() page.Routes {
-	return page.Routes{Templates: Templates, Cards: page.Cards{page.CardsCircle: actionCards}, OnHomePage: p.markEvictionNoticesRead, Authenticated: map[string]page.Handler{
+	return page.Routes{Templates: Templates, Cards: page.Cards{page.CardsCircle: actionCards}, OnHomePage: p.markEvictionNoticesRead, HostingNotice: describeUserEvictions, Authenticated: map[string]page.Handler{
 		"GET " + downloadAllPath: p.handleDownloadAll,
 		"GET /lost/{space}":      p.handleLostSpacePage,
 		"POST /lost/{space}":     page.WithCommitTimeout(p.handleResetSpace),

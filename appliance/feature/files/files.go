@@ -2,6 +2,7 @@
 package files
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -64,5 +65,14 @@ func New(c *core.Core, shares *albums.Module, library *photolib.Library) *Module
 		Rewind:             c.Rewind,
 		Export:             source,
 	})
+	m.Pages = core.PagesOf(m.FilePages)
+	m.Workers = append(m.Workers, core.Worker{Name: "file uploads", Run: m.abortUploadsAtShutdown, Modes: core.ModeKeyless, Stop: core.StopAsRequest})
 	return m
+}
+
+// abortUploadsAtShutdown waits until ctx is done, and then aborts the uploads that are in progress.
+func (m *Module) abortUploadsAtShutdown(ctx context.Context) error {
+	<-ctx.Done()
+	m.FilePages.Close()
+	return nil
 }

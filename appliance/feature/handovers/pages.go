@@ -37,7 +37,7 @@ type Pages struct {
 
 // Routes returns the handlers and templates of the pages.
 func (p *Pages) Routes() page.Routes {
-	return page.Routes{Templates: Templates, Cards: page.Cards{page.CardsHandover: p.actionCards}, Authenticated: map[string]page.Handler{
+	return page.Routes{Templates: Templates, KeyRecovery: p, Cards: page.Cards{page.CardsHandover: p.actionCards}, Authenticated: map[string]page.Handler{
 		"GET /keepers":          p.handleKeeperList,
 		"GET /keepers/hand":     page.WithForm(p.renderOfferForm),
 		"POST /keepers/hand":    p.withSubmittedForm(p.handleOfferBox),
@@ -186,4 +186,16 @@ func (p *Pages) findSigningBlocker(q *page.Request, s handover.State, kind hando
 		return signingBlocker{q.ErrorMessage(refusal), errors.Is(refusal, handover.ErrNeedsRekey)}
 	}
 	return signingBlocker{}
+}
+
+// KeyRecoveryState implements [page.KeyRecovery]. No key can be restored if some box must be updated
+// first, or if the state is unavailable.
+func (p *Pages) KeyRecoveryState() (keeperCount int, canRestoreKey bool) {
+	s, err := p.HandoverManager.State()
+	return len(s.Keepers), err == nil && len(s.OutdatedBoxes) == 0
+}
+
+// CanIssueResetLink implements [page.KeyRecovery].
+func (p *Pages) CanIssueResetLink(issuer, target ident.AccountID) bool {
+	return p.HandoverManager.CanIssueResetLink(issuer, target)
 }

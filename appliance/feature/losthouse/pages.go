@@ -42,7 +42,8 @@ type Pages struct {
 
 // Routes returns the handlers and templates of the pages.
 func (p *Pages) Routes() page.Routes {
-	return page.Routes{Templates: Templates, Cards: page.Cards{page.CardsSecurity: p.theftCards, page.CardsOther: p.replacementCards}, Authenticated: map[string]page.Handler{
+	cards := page.Cards{page.CardsSecurity: p.theftCards, page.CardsKeeper: p.rejoinCards, page.CardsOther: p.replacementCards}
+	return page.Routes{Templates: Templates, Cards: cards, FindUnreplacedBox: findUnreplacedBox, Authenticated: map[string]page.Handler{
 		"GET " + ReplacementPath:      p.handleReplacementPage,
 		"GET /live" + ReplacementPath: p.handleLiveReplacement,
 		"GET " + strandedPath:         p.handleStrandedPage,
@@ -97,4 +98,18 @@ func (p *Pages) handleDecideRejoin(q *page.Request, f *page.Form) error {
 		q.RedirectFlash("/circle", page.Flash{Text: q.Translate(key, "box", name)})
 	}
 	return err
+}
+
+// rejoinCards returns a card for each box that asks to rejoin the circle.
+func (p *Pages) rejoinCards(q *page.Request, _ status.Report) (list []page.ActionCard) {
+	buttonText := q.Translate("home.waiting.link")
+	for _, b := range p.RejoinManager.PendingRequests() {
+		if b.IsReleaseTooOld {
+			continue // the box must be updated before it can be approved; the status report mentions it
+		}
+		list = append(list, page.ActionCard{Key: "returns " + string(b.Box), ButtonPath: "/circle/home", ButtonLabel: buttonText, ReplacedFaultCode: status.CodeRejoinRequested,
+			IsPinned: true,
+			Heading:  q.Translate("returns.head", "box", b.BoxName), Text: q.Translate("returns.text", "box", b.BoxName, "house", b.HouseName)})
+	}
+	return list
 }

@@ -176,9 +176,9 @@ func successorName(members *roster.State, old roster.Box) (name string) {
 	return name
 }
 
-// FindUnreplacedBox returns the current user's own box if it is offline or has been removed as lost,
+// findUnreplacedBox returns the current user's own box if it is offline or has been removed as lost,
 // and the user has not set up a new box yet.
-func FindUnreplacedBox(q *page.Request, r status.Report) (roster.Box, bool) {
+func findUnreplacedBox(q *page.Request, r status.Report) (roster.Box, bool) {
 	members := q.Circle.Roster()
 	old, ok := findLostBox(q, r)
 	if !ok || old.IsUnclaimedGift {
@@ -193,7 +193,7 @@ func FindUnreplacedBox(q *page.Request, r status.Report) (roster.Box, bool) {
 
 // nextStepAfterTakeover tells the current user who replaces the lost box.
 func nextStepAfterTakeover(q *page.Request) string {
-	if _, ok := FindUnreplacedBox(q, status.Report{}); ok { // without a report, only removed boxes count
+	if _, ok := findUnreplacedBox(q, status.Report{}); ok { // without a report, only removed boxes count
 		return q.Translate("takeover.next.own")
 	}
 	return q.Translate("takeover.next")

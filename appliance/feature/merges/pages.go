@@ -34,7 +34,7 @@ const (
 
 // Routes returns the handlers and templates of the pages.
 func (p *Pages) Routes() page.Routes {
-	return page.Routes{Templates: Templates, Cards: page.Cards{page.CardsCircle: p.actionCards}, Sections: ApplicantsSection.From(p.applicants), Authenticated: map[string]page.Handler{
+	return page.Routes{Templates: Templates, Cards: page.Cards{page.CardsCircle: p.actionCards}, Parts: page.Parts{page.SlotJoinRequests: p.applicantParts}, Authenticated: map[string]page.Handler{
 		"GET " + mergeProgressPath:      p.handleProgressPage,
 		"GET /live" + mergeProgressPath: p.handleLiveProgress,
 	}, Keeper: map[string]page.Handler{
@@ -96,8 +96,13 @@ type Applicant struct {
 	DescriptionLines []string
 }
 
-// ApplicantsSection names the section of the invitation page that lists each [Applicant].
-const ApplicantsSection page.Section[[]Applicant] = "merge-applicants"
+// applicantParts shows each [Applicant] on the invitation page.
+func (p *Pages) applicantParts(q *page.Request) (list []page.Part) {
+	for _, a := range p.applicants(q) {
+		list = append(list, page.Part{Page: "marry", Template: "suitor", Data: a})
+	}
+	return list
+}
 
 // applicants returns the circles that have asked to merge into this circle and are waiting for a
 // keeper's answer.

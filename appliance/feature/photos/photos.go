@@ -33,6 +33,7 @@ func New(c *core.Core, library *photolib.Library, shares *albums.Module, browser
 	}
 	return &Module{Library: library, PhotoPages: pages, Feature: core.Feature{
 		Name:    "photos",
+		Pages:   core.PagesOf(pages),
 		Workers: []core.Worker{{Name: "photos", Run: library.Run}},
 	}}
 }

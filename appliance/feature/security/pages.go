@@ -38,7 +38,7 @@ type Pages struct {
 
 // Routes returns the handlers and the template of the page, and its cards on the home page.
 func (p *Pages) Routes() page.Routes {
-	return page.Routes{Templates: templates, Cards: page.Cards{page.CardsSecurity: p.actionCards}, Authenticated: map[string]page.Handler{
+	return page.Routes{Templates: templates, PasswordWarning: p.resetWarning, Cards: page.Cards{page.CardsSecurity: p.actionCards}, Authenticated: map[string]page.Handler{
 		"GET " + pagePath:              p.handlePage,
 		"POST " + pagePath:             page.WithCommitTimeout(page.WithForm(p.handleDismiss)),
 		"POST " + pagePath + "/revoke": page.WithCommitTimeout(page.WithForm(p.handleRevoke)),
@@ -91,7 +91,10 @@ func newNoticeView(q *page.Request, n audit.Notice, credentials []audit.Credenti
 		view.Advice = q.Translate(adviceKey)
 	}
 	for _, c := range credentials {
-		row := credentialRow{ID: c.ID, Label: label(q, c), ManageURL: manageURLs[c.Kind]}
+		row := credentialRow{ID: c.ID, Label: label(q, c)}
+		if q.HasPage(manageURLs[c.Kind]) {
+			row.ManageURL = manageURLs[c.Kind]
+		}
 		if !c.CreatedAt.IsZero() {
 			row.TimeText = audit.FormatTime(q.Translator, c.CreatedAt, q.Now())
 		}
@@ -151,10 +154,10 @@ func (p *Pages) actionCards(q *page.Request, _ status.Report) []page.ActionCard 
 	return []page.ActionCard{{Key: "audit " + notices[0].Last.Format(time.DateOnly), Heading: heading, Text: text, ButtonPath: pagePath, ButtonLabel: q.Translate("audit.review")}}
 }
 
-// ResetWarning returns a message that names the credentials which were created since the user's
+// resetWarning returns a message that names the credentials which were created since the user's
 // password was reset. It returns false if there are none. It ignores whether the notice was
 // dismissed, because whoever reset the password could have done that.
-func (p *Pages) ResetWarning(q *page.Request) (page.Flash, bool) {
+func (p *Pages) resetWarning(q *page.Request) (page.Flash, bool) {
 	notices, _ := p.Log.Notices(q.UserSession.Account) // an error must not prevent a login
 	i := slices.IndexFunc(notices, func(n audit.Notice) bool { return n.Kind == audit.PasswordReset })
 	if i < 0 {

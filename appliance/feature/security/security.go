@@ -2,14 +2,8 @@ package security
 
 import "redhen/appliance/core"
 
-// Module is the feature.
-type Module struct {
-	core.Feature
-	SecurityPages *Pages
-}
-
 // New returns the feature.
-func New(c *core.Core) *Module {
+func New(c *core.Core) *core.Feature {
 	pages := &Pages{Log: c.Audit, RemovePasskey: c.Circle.RemovePasskey}
-	return &Module{core.Feature{Name: "security", Pages: core.PagesOf(pages)}, pages}
+	return &core.Feature{Name: "security", Pages: core.PagesOf(pages)}
 }

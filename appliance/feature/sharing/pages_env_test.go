@@ -15,9 +15,7 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/albums/album"
-	"redhen/appliance/feature/devices/connectui"
 	"redhen/appliance/feature/files/filesui"
-	"redhen/appliance/feature/losthouse"
 	"redhen/appliance/feature/photos/photosui"
 	"redhen/appliance/feature/sharing/albumsui"
 	"redhen/appliance/files/trash"
@@ -66,14 +64,11 @@ func newTestHouse(t *testing.T, b *appliancetest.Box) *testHouse {
 	var err error
 	h.server, err = web.New(web.Config{
 		BoxID: b.ID(), Operations: b.Operations(), Circle: c, CircleRecords: c, BoxInviter: c.Inviter(), SessionService: b.Authenticator(), StatusReporter: monitor, SpaceOpener: h, ClaimGuard: page.NewClaimPolicy("", 0, nil),
-	}, web.Features{
-		FilePages: files, PhotoPages: photos, Routes: []page.Routes{albumsui.New(photos, time.Now).Routes()},
-		ConnectPages:  &connectui.Pages{}, // no test opens these pages
-		RecoveryPages: &losthouse.Pages{Circle: c, RejoinManager: b.Core().Rejoin, StatusReporter: monitor},
-	})
+	}, files.Routes(), photos.Routes(), albumsui.New(photos, time.Now).Routes())
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(files.Close)
 	go h.server.Run(t.Context())
 	return h
 }

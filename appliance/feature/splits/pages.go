@@ -12,6 +12,7 @@ import (
 	"redhen/appliance/feature/splits/circlesplit"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
+	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -35,7 +36,7 @@ const sideChoicePath = "/me/side"
 
 // Routes returns the handlers and templates of the pages.
 func (p *Pages) Routes() page.Routes {
-	return page.Routes{Templates: Templates, Cards: page.Cards{page.CardsSplit: p.actionCards}, Authenticated: map[string]page.Handler{
+	return page.Routes{Templates: Templates, SplitState: p, Cards: page.Cards{page.CardsSplit: p.actionCards}, Authenticated: map[string]page.Handler{
 		"GET " + ExcludedPagePath: p.withExclusion(p.handleExcludedPage),
 		"GET " + sideChoicePath:   p.handleSideChoicePage,
 		"POST " + sideChoicePath:  page.WithForm(p.handleChooseSide),
@@ -106,4 +107,18 @@ func splitPreviewPath(o circlesplit.Preview) string {
 		boxes.Add("box", string(b.ID))
 	}
 	return "/circle/part?" + boxes.Encode()
+}
+
+// ExclusionPath implements [page.SplitState].
+func (p *Pages) ExclusionPath() string {
+	if p.SplitManager.Exclusion() == nil {
+		return ""
+	}
+	return ExcludedPagePath
+}
+
+// CanChooseSide implements [page.SplitState].
+func (p *Pages) CanChooseSide(user ident.AccountID) bool {
+	s, ok := p.SplitManager.SplitForUser(user)
+	return ok && len(s.OtherSideBoxes) > 0
 }

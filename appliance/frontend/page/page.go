@@ -78,6 +78,9 @@ type Config struct {
 	// IsCatchingUp reports whether this box is still fetching changes that it has missed. It may be
 	// nil.
 	IsCatchingUp func() bool
+	// IsPagePath reports whether the box serves a page at a path. If it is nil, every page counts as
+	// served.
+	IsPagePath func(path string) bool
 }
 
 // Renderer renders web pages and serves their static files. It is safe for concurrent use.
@@ -269,6 +272,8 @@ func (s *Renderer) templateFuncs(w *i18n.Translator) template.FuncMap {
 		"link":    func(url, label string) link { return link{url, label} },
 		"split":   strings.SplitAfter,
 		"works":   func() bool { return s.DegradedReason == nil },
+		"hasPage": s.HasPage,
+		"include": func(p Part) (template.HTML, error) { return s.include(w, p) },
 		"asset": func(name string) (string, error) {
 			if s.assets[name] == nil {
 				return "", fmt.Errorf("no asset %q", name)

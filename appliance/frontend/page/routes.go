@@ -2,9 +2,11 @@ package page
 
 import (
 	"io/fs"
+	"net/http"
 
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
+	"redhen/provision/roster"
 )
 
 // Routes is what a package of pages adds to the web UI. The handlers are keyed by their
@@ -23,25 +25,43 @@ type Routes struct {
 	Cards Cards
 	// MenuEntry returns a link for the More tab, and whether the current user gets it.
 	MenuEntry func(*Request) (MenuEntry, bool)
-	// Sections return the template data for sections of other pages.
-	Sections Sections
+	// ContentEntries returns links to a kind of content, such as calendars. The More tab lists them first.
+	ContentEntries func(*Request) []MenuEntry
+	// Parts returns what the package shows on the pages of package web, by the place where it appears.
+	Parts Parts
 	// HasUnread reports whether the Shared tab has news for the current user. It must not block.
 	HasUnread func(*Request) bool
 	// OnHomePage is called before the home page shows its cards.
 	OnHomePage func(*Request, status.Report)
 	// RemovalNotice says what the removal of an account does to its things here, or returns "".
 	RemovalNotice func(*Request, ident.AccountID) string
-}
+	// HostingNotice returns a warning about a user's files at this box for the page "My box", or "".
+	HostingNotice func(*Request, status.Report, ident.AccountID) string
 
-// Section names a part of a page whose template data, of type T, another package provides.
-type Section[T any] string
+	// IsOriginExempt selects the forms that are accepted without a matching Origin header. It must make
+	// sure in another way that no foreign page has sent them.
+	IsOriginExempt func(*http.Request) bool
+	// AppHandler returns the handler for a request that an app sends without a cookie, and nil for any
+	// other request. Such a request is neither checked for its origin nor redirected to another host.
+	AppHandler func(*http.Request) func(*Request)
+	// ReturnPaths lists the pages to which a login must return at the same address.
+	ReturnPaths []ReturnPath
 
-// Sections maps the name of each [Section] to the function that provides its data.
-type Sections map[string]func(*Request) any
+	// One package at most sets each of the following hooks.
 
-// From returns the Sections in which data provides s.
-func (s Section[T]) From(data func(*Request) T) Sections {
-	return Sections{string(s): func(q *Request) any { return data(q) }}
+	Gallery     Gallery
+	KeyRecovery KeyRecovery
+	SplitState  SplitState
+	// SetupPath returns the page that a box without a keeper shows instead of its first page, or "".
+	SetupPath func() string
+	// PasswordWarning returns a message that the user gets after entering or changing their password.
+	PasswordWarning func(*Request) (Flash, bool)
+	// StatusLine returns the link that follows the summary on the home page. Its text may be empty.
+	StatusLine func(*Request, status.Report) StatusLine
+	// DescribeStorage says how much storage the current user has used, for the More tab.
+	DescribeStorage func(*Request) string
+	// FindUnreplacedBox returns the current user's own box if it is offline or lost, and has no successor.
+	FindUnreplacedBox func(*Request, status.Report) (roster.Box, bool)
 }
 
 // ActionCard is a task that needs a user's attention. The home page shows it with one button, and
@@ -87,7 +107,6 @@ type MenuEntry struct {
 	Path, Label string
 	Detail      string // a second, smaller line; may be empty
 	Icon        string // a name that the template "icon-nav" knows
-	IsContent   bool   // listed with the calendar and the contacts, not with the settings
 	IsAdvanced  bool   // listed on the page "Advanced"
 	IsCurrent   bool   // the sidebar marks the entry as the open page
 }

@@ -5,8 +5,6 @@ import (
 	"slices"
 
 	"redhen/appliance/account"
-	"redhen/appliance/feature/alerts"
-	"redhen/appliance/feature/devices/connectui"
 	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/i18n"
@@ -15,8 +13,8 @@ import (
 
 // accountBody is the template data of the current user's account page.
 type accountBody struct {
-	Name, Login      string
-	ConnectedClients []connectui.ConnectedClient
+	Name, Login  string
+	FeatureParts []page.Part
 	// FailedForm names the form on the account page that has an error: "password", or "copies" for
 	// the number of houses that store the user's files.
 	FailedForm       string
@@ -45,7 +43,8 @@ func (q *request) renderAccount(f *page.Form, failedForm string) error {
 	if err != nil {
 		return err
 	}
-	body := accountBody{Name: account.FullName(acc), Login: acc.LoginName, FailedForm: failedForm, AlertsAvailable: q.hasPage(alerts.Path), PasskeyCount: len(acc.Passkeys), ConnectedClients: connectui.ListConnectedClients(q.Request, acc)}
+	body := accountBody{Name: account.FullName(acc), Login: acc.LoginName, FailedForm: failedForm, AlertsAvailable: q.hasPage("/me/tell"), PasskeyCount: len(acc.Passkeys)}
+	body.FeatureParts = q.featureRoutes.parts(q.Request, page.SlotAccount)
 	body.Keepers, body.HomeLink = q.AllKeepers(), q.findHomeLink()
 	body.PasswordUnlocksBox = q.IsKeeper() && q.encryptionStatus().Enabled
 	body.OffersDailyEmail = q.hasPage("/shared/email")
@@ -137,7 +136,7 @@ func (q *request) passwordChangedFlash(text string) page.Flash {
 	if acc, err := q.cfg.CircleRecords.Account(q.UserSession.LoginName); err == nil && len(acc.AppPasswords) > 0 {
 		n.Details, n.Link, n.LinkText = []string{q.Translate("me.password.apps", "n", len(acc.AppPasswords))}, "/me#connected", q.Translate("me.password.apps.link")
 	}
-	if warning, ok := q.features.resetWarning(q.Request); ok {
+	if warning, ok := q.featureRoutes.passwordWarning(q.Request); ok {
 		n.Details, n.Link, n.LinkText = slices.Concat(n.Details, []string{warning.Text}, warning.Details), warning.Link, warning.LinkText
 	}
 	return n

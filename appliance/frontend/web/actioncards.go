@@ -4,7 +4,6 @@ import (
 	"net/url"
 	"slices"
 
-	"redhen/appliance/feature/losthouse"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
@@ -80,7 +79,7 @@ func (q *request) ownCards(group page.CardGroup, r status.Report) (list []page.A
 	return list
 }
 
-// joinRequestCards returns a card for each box that asks to join or to rejoin the circle.
+// joinRequestCards returns a card for each box that asks to join the circle.
 func (q *request) joinRequestCards() (list []page.ActionCard) {
 	buttonText := q.Translate("home.waiting.link")
 	for _, p := range q.cfg.BoxInviter.PendingJoins() {
@@ -95,14 +94,6 @@ func (q *request) joinRequestCards() (list []page.ActionCard) {
 		}
 		list = append(list, page.ActionCard{Key: "joins " + string(p.Box), ButtonPath: "/invite/box", ButtonLabel: buttonText, IsPinned: true,
 			Heading: q.Translate(headingKey), Text: q.Translate(textKey, "box", a.BoxName, "house", a.HouseName, "keeper", q.applicantKeeperName(p, accounts))})
-	}
-	for _, b := range q.features.RecoveryPages.RejoinManager.PendingRequests() {
-		if b.IsReleaseTooOld {
-			continue // the box must be updated before it can be approved; the status report mentions it
-		}
-		list = append(list, page.ActionCard{Key: "returns " + string(b.Box), ButtonPath: "/circle/home", ButtonLabel: buttonText, ReplacedFaultCode: status.CodeRejoinRequested,
-			IsPinned: true,
-			Heading:  q.Translate("returns.head", "box", b.BoxName), Text: q.Translate("returns.text", "box", b.BoxName, "house", b.HouseName)})
 	}
 	return list
 }
@@ -154,6 +145,6 @@ func (q *request) lostBoxCard(r status.Report) (d page.ActionCard, ok bool) {
 			}
 		}
 	}
-	d.Heading, d.ButtonPath, d.ButtonLabel = i18n.Capitalize(d.Heading), losthouse.ReplacementPath, q.Translate("deed.new")
+	d.Heading, d.ButtonPath, d.ButtonLabel = i18n.Capitalize(d.Heading), "/circle/new", q.Translate("deed.new")
 	return d, ok
 }

@@ -8,8 +8,6 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
-	"redhen/appliance/feature/alerts"
-	"redhen/appliance/feature/eviction"
 	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
@@ -62,7 +60,7 @@ func (q *request) renderBoxSettings(f *page.Form) error {
 	body := boxSettingsBody{BoxNames: q.LocalBoxNames(), ActionCards: q.featureCards(page.CardsHandover, status.Report{}), HasWifi: q.cfg.WifiController != nil, WasRenameFormSubmitted: q.R.URL.Path == "/box/names"}
 	body.KeeperShare = q.cfg.CircleRecords.KeeperShare()
 	body.HasEncryptionPage = q.cfg.DiskLock != nil
-	body.HasMetricsPage = q.hasPage(alerts.Path)
+	body.HasMetricsPage = q.hasPage("/me/tell")
 	body.CanRestart, body.CanShutDown = q.cfg.Power.Supports(power.Restart), q.cfg.Power.Supports(power.ShutDown)
 	if body.Box != body.House {
 		body.CustomBoxName = body.Box
@@ -85,7 +83,7 @@ func (q *request) renderBoxSettings(f *page.Form) error {
 			if f.Failed() && !body.WasRenameFormSubmitted { // keep the checkboxes as they were submitted
 				refused = !slices.Contains(q.R.Form["hold"], a.LoginName)
 			}
-			body.Users = append(body.Users, hostedUserRow{a.LoginName, names[a.ID], refused, cmp.Or(eviction.DescribeUserEvictions(q.Request, r, a.ID), q.lastCopyWarning(r, a.LoginName))})
+			body.Users = append(body.Users, hostedUserRow{a.LoginName, names[a.ID], refused, cmp.Or(q.featureRoutes.hostingNotice(q.Request, r, a.ID), q.lastCopyWarning(r, a.LoginName))})
 		}
 	}
 	b := r.BoxByID(q.cfg.BoxID)

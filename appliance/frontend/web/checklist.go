@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"redhen/appliance/feature/encryption"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/web/recent"
 	"redhen/appliance/health/status"
@@ -67,7 +66,7 @@ func (p setupProgress) checklist(tr *i18n.Translator) *setupChecklist {
 	add(p.IsKeeper && p.CanHaveDomain, setupStep{tr.Translate("checklist.remote"), tr.Translate("checklist.remote.text"), "/circle/name", p.HasDomain})
 	add(true, setupStep{tr.Translate("checklist.phone"), tr.Translate("checklist.phone.text"), "/connect", p.HasAppUploaded})
 	add(p.IsKeeper || p.HasSecondHouse, setupStep{tr.Translate("checklist.card"), tr.Translate("checklist.card.text"), "", p.EmergencyCardDone})
-	add(p.IsKeeper && p.HasSecondHouse && p.CanEncrypt, setupStep{tr.Translate("lock.offer"), tr.Translate("lock.lead"), encryption.Path, p.AreBoxesProtected})
+	add(p.IsKeeper && p.HasSecondHouse && p.CanEncrypt, setupStep{tr.Translate("lock.offer"), tr.Translate("lock.lead"), "/circle/encryption", p.AreBoxesProtected})
 	if !slices.ContainsFunc(c.Steps, func(s setupStep) bool { return !s.IsDone }) {
 		return nil
 	}
@@ -78,7 +77,7 @@ func (q *request) loadSetupProgress(content homeContent, files recent.Files) set
 	props, name := files.RootFolder.Props, q.domainStatus()
 	p := setupProgress{
 		IsChecklistDismissed: props[checklistDismissedProp] != nil, EmergencyCardDone: props[emergencyCardDoneProp] != nil, HasAppUploaded: props[space.AppHasUploadedProp] != nil,
-		OnlyViewsSharedAlbums: content.Grid.PhotoCount == 0 && len(files.NewestFiles) == 0 && len(content.SharedAlbums) > 0,
+		OnlyViewsSharedAlbums: content.PhotoCount == 0 && len(files.NewestFiles) == 0 && len(content.Shared) > 0,
 		IsKeeper:              q.IsKeeper(), HasSecondHouse: len(q.cfg.Circle.Roster().ActiveHouses()) > 1,
 		CanHaveDomain: q.cfg.DomainManager != nil, HasDomain: name.URL != "" || name.HomeOnly && name.HomeNameURL != "",
 	}

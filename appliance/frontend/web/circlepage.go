@@ -6,9 +6,6 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
-	"redhen/appliance/feature/losthouse"
-	"redhen/appliance/feature/merges"
-	"redhen/appliance/feature/splits"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
@@ -39,8 +36,8 @@ type userRow struct {
 }
 
 func (q *request) handleCirclePage() error {
-	if q.isOutOfCircle() {
-		q.Redirect(splits.ExcludedPagePath)
+	if path := q.featureRoutes.exclusionPath(); path != "" {
+		q.Redirect(path)
 		return nil
 	}
 	body, err := q.loadCircleBody()
@@ -66,7 +63,7 @@ func (q *request) loadCircleBody() (body circleBody, err error) {
 		report = body.StatusPanel.Report
 	}
 	body.Houses = q.listHouses(report)
-	lost, isUnreplaced := losthouse.FindUnreplacedBox(q.Request, report)
+	lost, isUnreplaced := q.featureRoutes.findUnreplacedBox(q.Request, report)
 	body.OffersReplacement = isUnreplaced && !q.cfg.Circle.Roster().IsActive(lost.ID)
 	for _, house := range body.Houses {
 		for _, box := range house.Boxes {
@@ -147,7 +144,7 @@ func (q *request) handleManageCirclePage() error {
 	report, _ := q.statusReport() // without a report, the page only omits the result of the last drill (a simulated outage of one house)
 	return q.renderCircleSubpage("circle-manage", q.Translate("circle.manage"), manageCircleBody{
 		Report: report, IsKeeper: q.IsKeeper(), KeepsThisBox: q.IsKeeperOfThisBox(), HasSeveralBoxes: len(q.cfg.Circle.Roster().ActiveBoxes()) > 1,
-		CanMerge: q.hasPage(merges.FormPath), CanChooseSplitSide: q.canChooseSplitSide(), CanHaveDomain: q.cfg.DomainManager != nil, Domain: q.workingHost(),
+		CanMerge: q.hasPage("/circle/join"), CanChooseSplitSide: q.canChooseSplitSide(), CanHaveDomain: q.cfg.DomainManager != nil, Domain: q.workingHost(),
 		UserCount: len(q.userDisplayNames()), InvitedCount: len(invitations), MaxUsers: circle.MaxUsers,
 	})
 }
@@ -160,8 +157,8 @@ func (q *request) handleEventLogPage() error {
 // renderCircleSubpage renders a page that the circle page links to. Like the circle page, it is not
 // shown on a box that has been excluded from its circle.
 func (q *request) renderCircleSubpage(name, title string, body any) error {
-	if q.isOutOfCircle() {
-		q.Redirect(splits.ExcludedPagePath)
+	if path := q.featureRoutes.exclusionPath(); path != "" {
+		q.Redirect(path)
 		return nil
 	}
 	return q.Render(name, page.Page{Title: title, ActiveTab: "more", Body: body, ExtraStylesheet: "circle.css"})
@@ -179,9 +176,6 @@ func (s *Server) userDisplayNames() map[ident.AccountID]string {
 // canChooseSplitSide reports whether the circle has split in two and the user can choose which of
 // the two parts to belong to.
 func (q *request) canChooseSplitSide() bool {
-	if q.cfg.Splits == nil {
-		return false
-	}
-	s, ok := q.cfg.Splits.SplitForUser(q.UserSession.Account)
-	return ok && len(s.OtherSideBoxes) > 0
+	split := q.featureRoutes.splitState()
+	return split != nil && split.CanChooseSide(q.UserSession.Account)
 }

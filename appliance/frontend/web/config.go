@@ -10,8 +10,6 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/account/langpref"
 	"redhen/appliance/circle"
-	"redhen/appliance/feature/handovers/handover"
-	"redhen/appliance/feature/splits/circlesplit"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/wifiui"
@@ -40,10 +38,8 @@ type Config struct {
 	SpaceOpener    SpaceOpener
 	ClaimGuard     page.ClaimGuard
 
-	// The pages show the state of these components, each of which may be nil.
+	// DiskLock reports the state of disk encryption. It may be nil.
 	DiskLock *disklock.Manager
-	Handover *handover.Manager
-	Splits   *circlesplit.Manager
 
 	// Diagnoser finds out why boxes do not connect. If it is nil, the pages give no reason.
 	Diagnoser status.Diagnoser
@@ -61,6 +57,8 @@ type Config struct {
 	// OnPasswordLogin is called when a user has logged in with the login form, before the response is
 	// written. It may be nil.
 	OnPasswordLogin func(*page.Request) error
+	// OnUserActivity is called when a logged-in user opens a page. It may be nil.
+	OnUserActivity func(ident.AccountID)
 	// SetupCodeGuard guards the actions that always need the box's setup code: becoming the keeper
 	// of a box that was preconfigured for the user, and resetting the keeper's password. If it is
 	// nil, nobody may perform them.

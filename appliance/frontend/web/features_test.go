@@ -1,6 +1,7 @@
 package web
 
 import (
+	"net/http"
 	"regexp"
 	"strings"
 	"testing"
@@ -41,4 +42,33 @@ func TestFeatures_AddCardsAndMenuEntries(t *testing.T) {
 	}
 	keeper.Get("/more").WantHTML(`href="/hook"`)
 	member.Get("/more").WantNo(`href="/hook"`)
+}
+
+// TestFeatures_NoneIsRequired checks that the pages of this package work without any feature, and
+// do not link to backups, websites, calendars or services then.
+func TestFeatures_NoneIsRequired(t *testing.T) {
+	w := newTestEnv(t)
+	cfg := w.server.cfg
+	server, err := New(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.server = server
+	deadLink := regexp.MustCompile(`href="/(backups|restore|box/rejoin|box/sites|sites|calendar|contacts|services)\b`)
+	check := func(b *testBrowser, paths ...string) {
+		for _, path := range paths {
+			res := b.Get(path)
+			if res.StatusCode != http.StatusOK {
+				t.Errorf("GET %s has status %d; want 200", path, res.StatusCode)
+			}
+			if link := deadLink.FindString(res.Body); link != "" {
+				t.Errorf("GET %s has the dead link %s", path, link)
+			}
+		}
+	}
+	check(w.newBrowser(), "/", "/claim", "/p", "/p/replace")
+	w.createCircle()
+	check(w.newBrowser(), "/login", "/forgot", "/p")
+	check(w.newLoggedInBrowser("ada"), "/", "/more", "/advanced", "/me", "/me/card", "/box", "/invite/box", "/invite/person",
+		"/circle", "/circle/manage", "/circle/log", "/circle/people/ada")
 }

@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"strings"
 
-	"redhen/appliance/feature/handovers/handover"
 	"redhen/appliance/frontend/page"
 	"redhen/provision/ident"
 )
@@ -14,8 +13,8 @@ import (
 // not count.
 func (s *Server) recordUserActivity(q *page.Request) {
 	opened := strings.Contains(q.R.Header.Get("Accept"), "text/html") && q.R.Method != http.MethodHead
-	if s.cfg.Handover != nil && opened {
-		s.cfg.Handover.RecordSignOfLife(q.UserSession.Account)
+	if s.cfg.OnUserActivity != nil && opened {
+		s.cfg.OnUserActivity(q.UserSession.Account)
 	}
 }
 
@@ -26,19 +25,19 @@ func (q *request) lacksSigningKey() bool {
 	return err == nil && q.IsKeeper() && len(acc.SealedKeeperKey) == 0
 }
 
-// handoverState returns the circle's keepers and the pending transfers of boxes and keys. The
-// boolean reports whether a keeper who has lost their signing key can get a new one in this circle.
-// It is false if some box must be updated first, or if the state is unavailable.
-func (q *request) handoverState() (handover.State, bool) {
-	if q.cfg.Handover == nil {
-		return handover.State{}, false
+// keyRecoveryState returns the number of keepers, and whether a keeper who has lost their signing
+// key can get a new one in this circle.
+func (q *request) keyRecoveryState() (keeperCount int, canRestoreKey bool) {
+	recovery := q.featureRoutes.keyRecovery()
+	if recovery == nil {
+		return 0, false
 	}
-	s, err := q.cfg.Handover.State()
-	return s, err == nil && len(s.OutdatedBoxes) == 0
+	return recovery.KeyRecoveryState()
 }
 
 // canIssueResetLink reports whether a reset link from the current user would let target set a new
 // password.
 func (q *request) canIssueResetLink(target ident.AccountID) bool {
-	return q.cfg.Handover == nil || q.cfg.Handover.CanIssueResetLink(q.UserSession.Account, target)
+	recovery := q.featureRoutes.keyRecovery()
+	return recovery == nil || recovery.CanIssueResetLink(q.UserSession.Account, target)
 }

@@ -3,9 +3,6 @@ package web
 import (
 	"slices"
 
-	"redhen/appliance/feature/backups/restoreui"
-	"redhen/appliance/feature/devices/connectui"
-	"redhen/appliance/feature/photos/photosui"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/provision/p2p/localname"
@@ -16,10 +13,11 @@ import (
 // redhen.local, a redirect, or the user's home page.
 func (q *request) handleRoot() error {
 	switch {
-	case !q.cfg.Circle.IsClaimed() && section(q, restoreui.IsDownloading):
-		q.Redirect("/restore")
-		return nil
 	case !q.cfg.Circle.IsClaimed():
+		if path := q.featureRoutes.setupPath(); path != "" {
+			q.Redirect(path)
+			return nil
+		}
 		return q.renderSetup()
 	case q.cfg.Circle.HasRetired():
 		q.Redirect("/box/retire")
@@ -66,7 +64,7 @@ func (q *request) listNearbyBoxes() (list []nearbyBoxLink) {
 // homeBody is the template data of the home page, which is the Photos tab. Its panels are refreshed
 // independently, so that the status never waits for the user's photos and files.
 type homeBody struct {
-	Toolbar      photosui.Grid // a photo grid without photos, which supplies only the toolbar
+	Toolbar      *page.Part // nil if the box shows no photos
 	StatusPanel  homeStatus
 	ContentPanel homeContent
 }
@@ -79,7 +77,7 @@ type homeStatus struct {
 	// IsHomeOnly means that the circle cannot be used away from home. IsKeeper means that the user
 	// can change that.
 	IsHomeOnly, IsKeeper bool
-	Phone                connectui.StatusLine
+	Phone                page.StatusLine
 }
 
 // LinePath returns the page to which the status line leads: the user's devices if the line mentions a
@@ -132,12 +130,12 @@ func (q *request) loadHomeStatus() homeStatus {
 		}
 		cards = append(cards, d)
 	}
-	return homeStatus{q.withDirectAction(r, summary), cards, q.lacksRemoteAccess() && !q.isOutOfCircle(), q.IsKeeper(), q.features.ConnectPages.StatusLine(q.Request, r)}
+	return homeStatus{q.withDirectAction(r, summary), cards, q.lacksRemoteAccess() && !q.isOutOfCircle(), q.IsKeeper(), q.featureRoutes.statusLine(q.Request, r)}
 }
 
 // renderHome renders the home page, which is the Photos tab. If photos is nil, it loads them,
 // waiting at most homePageContentTimeout.
-func (q *request) renderHome(photos *photosui.PhotoSummary) error {
+func (q *request) renderHome(photos *page.HomePhotos) error {
 	if r, ok := q.statusReport(); ok && !q.isOutOfCircle() {
 		for _, routes := range q.featureRoutes {
 			if routes.OnHomePage != nil {
@@ -145,7 +143,13 @@ func (q *request) renderHome(photos *photosui.PhotoSummary) error {
 			}
 		}
 	}
-	body := homeBody{q.features.PhotoPages.HomeToolbar(q.Request), q.loadHomeStatus(), q.loadHomeContent(photos, homePageContentTimeout)}
+	var body homeBody
+	if gallery := q.featureRoutes.gallery(); gallery != nil {
+		toolbar := gallery.HomeToolbar(q.Request)
+		body.Toolbar = &toolbar
+	}
+	body.StatusPanel = q.loadHomeStatus()
+	body.ContentPanel = q.loadHomeContent(photos, homePageContentTimeout)
 	return q.Render("home", page.Page{Title: q.Translate("photos.title"), ActiveTab: "photos", Body: body, AutoUpdates: true, IsWide: true, ExtraStylesheet: "gallery.css"})
 }
 

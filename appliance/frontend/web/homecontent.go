@@ -7,11 +7,8 @@ import (
 	"path"
 	"time"
 
-	"redhen/appliance/feature/files/filesui"
-	"redhen/appliance/feature/photos/photosui"
-	"redhen/appliance/feature/sharing/albumsui"
-	"redhen/appliance/feature/websites/sitesui"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/recent"
 	"redhen/appliance/media/filetype"
 	"redhen/provision/text/collation"
@@ -28,14 +25,13 @@ const (
 // homeContent is what the home page shows below the status: the user's photos, or, if there are
 // none, recent files and what others share with the user.
 type homeContent struct {
-	photosui.PhotoSummary
+	page.HomePhotos
 	UnavailableText    string // explains why there is no content yet
 	IsSpaceLost        bool   // the user's space is lost, so nothing can be added either
 	RecentFiles        []recentFileRow
 	Checklist          *setupChecklist // nil if there is none to show
 	SuggestsOnlyAtHome bool            // suggest the setting "Password only at home"
-	SharedAlbums       []albumsui.AlbumTile
-	Sites              []filesui.SiteLink
+	Shared, Links      []page.Part     // of the slots [page.SlotHomeShared] and [page.SlotHomeLinks]
 }
 
 // recentFileRow is one file in the home page's list of recently changed files.
@@ -43,10 +39,11 @@ type recentFileRow struct{ Name, URL, Kind, FolderName, ModifiedAt string }
 
 // loadHomeContent loads the content of the home page, including the photos if they are nil. It
 // waits at most timeout for the user's space.
-func (q *request) loadHomeContent(photos *photosui.PhotoSummary, timeout time.Duration) homeContent {
+func (q *request) loadHomeContent(photos *page.HomePhotos, timeout time.Duration) homeContent {
 	t, files := q.loadOwnContent(photos, timeout)
-	if t.Grid.PhotoCount == 0 {
-		t.SharedAlbums, t.Sites = section(q, albumsui.HomeSection), section(q, sitesui.HomeSection)
+	if t.PhotoCount == 0 {
+		t.Shared = q.featureRoutes.parts(q.Request, page.SlotHomeShared)
+		t.Links = q.featureRoutes.parts(q.Request, page.SlotHomeLinks)
 	}
 	if files != nil {
 		t.Checklist = q.loadSetupProgress(t, *files).checklist(q.Translator)
@@ -57,30 +54,30 @@ func (q *request) loadHomeContent(photos *photosui.PhotoSummary, timeout time.Du
 
 // loadOwnContent loads the user's own photos and recent files. files is nil if the latter are not
 // available yet.
-func (q *request) loadOwnContent(photos *photosui.PhotoSummary, timeout time.Duration) (t homeContent, files *recent.Files) {
+func (q *request) loadOwnContent(photos *page.HomePhotos, timeout time.Duration) (t homeContent, files *recent.Files) {
 	if reason := q.checkOwnSpaceLost(); reason != nil { // check first, or cached content would be shown for a space that no house has any more
 		return q.unavailableContent(reason), nil
 	}
 	ctx, cancel := context.WithTimeout(q.R.Context(), timeout)
 	defer cancel()
 	fs, err := q.cfg.SpaceOpener.Space(ctx, q.UserSession.Account, q.UserSession.LoginName)
-	switch {
+	switch gallery := q.featureRoutes.gallery(); {
 	case photos != nil:
-		t.PhotoSummary = *photos
+		t.HomePhotos = *photos
 		q.recentPhotos.InvalidateUser(q.UserSession.Account) // a live update must not bring back older photos
-	case err == nil:
-		t.PhotoSummary, err = q.recentPhotos.GetOrLoad(ctx, fs, q.photoOverviewLoader())
+	case err == nil && gallery != nil:
+		t.HomePhotos, err = q.recentPhotos.GetOrLoad(ctx, fs, q.photoOverviewLoader(gallery))
 	}
 	var loaded recent.Files
 	if err == nil {
 		loaded, err = q.recentFiles.GetOrLoad(ctx, fs, recent.LoadFiles)
 	}
 	switch {
-	case err != nil && t.Grid.PhotoCount == 0:
+	case err != nil && t.PhotoCount == 0:
 		return q.unavailableContent(err), nil
 	case err != nil:
 		return t, nil
-	case t.Grid.PhotoCount == 0:
+	case t.PhotoCount == 0:
 		for _, info := range loaded.NewestFiles {
 			t.RecentFiles = append(t.RecentFiles, q.newRecentFileRow(info))
 		}
@@ -90,12 +87,12 @@ func (q *request) loadOwnContent(photos *photosui.PhotoSummary, timeout time.Dur
 
 // photoOverviewLoader returns a function that loads the user's photo overview. The function may
 // outlive the request, so it uses a copy of the request that has no response writer.
-func (q *request) photoOverviewLoader() recent.LoadFunc[photosui.PhotoSummary] {
-	detached, pages := *q.Request, q.features.PhotoPages
+func (q *request) photoOverviewLoader(gallery page.Gallery) recent.LoadFunc[page.HomePhotos] {
+	detached := *q.Request
 	detached.W, detached.R = nil, q.R.WithContext(q.R.Context())
-	return func(ctx context.Context, _ *space.FS) (photosui.PhotoSummary, error) {
+	return func(ctx context.Context, _ *space.FS) (page.HomePhotos, error) {
 		detached.R = detached.R.WithContext(ctx)
-		return pages.LoadSummary(&detached)
+		return gallery.LoadHomePhotos(&detached)
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
-	"redhen/appliance/feature/losthouse"
 	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
@@ -73,7 +72,7 @@ func (q *request) handleInviteBoxPage() error {
 	}
 	body.DiskText = q.cfg.Circle.AdviseDisk(circle.MinKeeperShare).Describe(q.Translator)
 	report, _ := q.statusReport() // without a report, no box counts as offline
-	_, body.IsForOwnBox = losthouse.FindUnreplacedBox(q.Request, report)
+	_, body.IsForOwnBox = q.featureRoutes.findUnreplacedBox(q.Request, report)
 	title := q.Translate("invite.box.title")
 	if body.IsOwnBoxWaiting() {
 		title = q.Translate("invite.own.approve")

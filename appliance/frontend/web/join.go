@@ -10,7 +10,6 @@ import (
 	"sync"
 
 	"redhen/appliance/circle"
-	"redhen/appliance/feature/merges"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/provision/pair"
@@ -147,7 +146,7 @@ func (q *request) renderAlreadyJoined() error {
 		return nil
 	}
 	body := alreadyJoinedBody{BoxNames: q.LocalBoxNames(), LoginURL: q.BaseURL() + "/login", UnclaimedBoxURLs: q.unclaimedBoxURLs()}
-	if q.hasPage(merges.FormPath) {
+	if q.hasPage("/circle/join") {
 		body.MergeURL = q.BaseURL() + "/circle/join"
 	}
 	return q.Render("taken", page.Page{Title: q.Translate("taken.title"), AutoUpdates: true, Body: body})
@@ -168,7 +167,7 @@ func (q *request) handleStartJoin(f *page.Form) error {
 	if q.cfg.Circle.IsClaimed() {
 		return q.respondAlreadyClaimed(f)
 	}
-	if t, _ := ticket.ParseAny(f.Get("ticket")); t.Kind == ticket.KindRestore {
+	if t, _ := ticket.ParseAny(f.Get("ticket")); t.Kind == ticket.KindRestore && q.hasPage("/restore") {
 		http.Redirect(q.W, q.R, "/restore/ticket", http.StatusTemporaryRedirect) // repeats the POST
 		return nil
 	}

@@ -2,7 +2,7 @@ package web
 
 import (
 	"redhen/appliance/account"
-	"redhen/appliance/feature/merges"
+	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/provision/pair"
 	"redhen/provision/roster"
@@ -13,9 +13,9 @@ import (
 // joinRequest is the template data for a box that asks to join the circle.
 type joinRequest struct {
 	pair.PendingJoin
-	KeeperDisplayName  string            // display name of the box's keeper
-	ReleaseTooOldFault *status.Fault     // if set, replaces the fields above: the box's software was too old to join
-	MergeApplicant     *merges.Applicant // if set, replaces the fields above: a whole circle asks to merge
+	KeeperDisplayName  string        // display name of the box's keeper
+	ReleaseTooOldFault *status.Fault // if set, replaces the fields above: the box's software was too old to join
+	FeaturePart        *page.Part    // if set, replaces the fields above: for example, a whole circle asks to merge
 	// ReplacedBoxName names the keeper's offline box, which the joining box probably replaces.
 	// IsAtReplacedHouse is set if both boxes are in the same house.
 	ReplacedBoxName   string
@@ -33,8 +33,8 @@ func (q *request) listJoinRequests(tooOld []status.Fault) (list []joinRequest, e
 	for _, f := range tooOld {
 		list = append(list, joinRequest{ReleaseTooOldFault: &f})
 	}
-	for _, s := range section(q, merges.ApplicantsSection) {
-		list = append(list, joinRequest{MergeApplicant: &s})
+	for _, part := range q.featureRoutes.parts(q.Request, page.SlotJoinRequests) {
+		list = append(list, joinRequest{FeaturePart: &part})
 	}
 	waiting := q.cfg.BoxInviter.PendingJoins()
 	if len(waiting) == 0 {

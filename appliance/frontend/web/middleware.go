@@ -8,9 +8,6 @@ import (
 	"strings"
 
 	"redhen/appliance/account"
-	"redhen/appliance/feature/devices/connectui"
-	"redhen/appliance/feature/photos/photosui"
-	"redhen/appliance/feature/sharing/guestui"
 	"redhen/appliance/frontend/page"
 	"redhen/provision/slots"
 )
@@ -33,12 +30,12 @@ type pageHandler func(*request) error
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	setSecurityHeaders(w.Header())
 	q := s.renderer.NewRequest(w, r)
-	switch {
+	switch serveApp := s.featureRoutes.appHandler(r); {
 	case !s.IsOwnHost(r.Host):
 		q.PlainError(http.StatusMisdirectedRequest, "refuse.host")
-	case connectui.IsLoginFlowRequest(r): // exempt from the origin check, because an app is not a browser and sends no cookie
-		s.features.ConnectPages.ServeLoginFlow(q)
-	case r.Method != http.MethodGet && r.Method != http.MethodHead && !isSameOrigin(r) && !guestui.IsGuestFormRequest(r) && !photosui.IsShareTargetRequest(r):
+	case serveApp != nil: // exempt from the origin check, because an app is not a browser and sends no cookie
+		serveApp(q)
+	case !s.passesOriginCheck(r):
 		q.PlainError(http.StatusForbidden, "refuse.origin")
 	case page.NormalizeHost(r.Host) == page.SharedLocalHostName && !page.IsServedAtSharedHost(r.URL.Path) && s.cfg.Circle.IsClaimed() && s.renderer.BoxBaseURL(r) != "":
 		http.Redirect(w, r, s.renderer.BoxBaseURL(r)+r.URL.RequestURI(), http.StatusSeeOther)
@@ -85,8 +82,12 @@ func (s *Server) IsOwnHost(hostport string) bool {
 // unless it is one of those that [Server.ServeHTTP] accepts.
 func (s *Server) HasPage(r *http.Request) bool {
 	_, pattern := s.mux.Handler(r)
-	isOwn := r.Method == http.MethodGet || r.Method == http.MethodHead || isSameOrigin(r) || guestui.IsGuestFormRequest(r) || photosui.IsShareTargetRequest(r)
-	return pattern != "/" && isOwn || connectui.IsLoginFlowRequest(r)
+	return pattern != "/" && s.passesOriginCheck(r) || s.featureRoutes.appHandler(r) != nil
+}
+
+// passesOriginCheck reports whether r only reads, or is a form that no foreign page has sent.
+func (s *Server) passesOriginCheck(r *http.Request) bool {
+	return r.Method == http.MethodGet || r.Method == http.MethodHead || isSameOrigin(r) || s.featureRoutes.isOriginExempt(r)
 }
 
 // isSameOrigin reports whether the Origin header shows that a form was submitted from one of this

@@ -29,10 +29,6 @@ func (q *request) handleAdvancedPage() error {
 // sidebar is on every page, so it omits what takes time to look up.
 func (q *request) menuGroups(isMoreTab bool) [][]page.MenuEntry {
 	content, other, advanced := q.featureMenuEntries()
-	content = append([]page.MenuEntry{
-		{Path: "/calendar", Label: q.Translate("agenda.title"), Icon: "calendar"},
-		{Path: "/contacts", Label: q.Translate("contacts.title"), Icon: "contacts"},
-	}, content...)
 	var advancedLabels []string
 	for _, e := range advanced {
 		advancedLabels = append(advancedLabels, e.Label)
@@ -46,10 +42,11 @@ func (q *request) menuGroups(isMoreTab bool) [][]page.MenuEntry {
 		},
 	}
 	if isMoreTab {
-		account[0].Detail = q.features.FilePages.DescribeStorage(q.Request)
+		account[0].Detail = q.featureRoutes.describeStorage(q.Request)
 		account = append(account, page.MenuEntry{Path: "/help/", Label: q.Translate("foot.manual"), Icon: "help"})
 	}
-	return [][]page.MenuEntry{content, append(q.circleMenuEntries(isMoreTab), other...), account}
+	groups := [][]page.MenuEntry{content, append(q.circleMenuEntries(isMoreTab), other...), account}
+	return slices.DeleteFunc(groups, func(group []page.MenuEntry) bool { return len(group) == 0 })
 }
 
 // circleMenuEntries returns the links to the user's phone, circle and box.
@@ -75,13 +72,14 @@ func (q *request) circleMenuEntries(isMoreTab bool) []page.MenuEntry {
 // featureMenuEntries returns the links that features add, by the place where they are listed.
 func (q *request) featureMenuEntries() (content, other, advanced []page.MenuEntry) {
 	for _, r := range q.featureRoutes {
+		if r.ContentEntries != nil {
+			content = append(content, r.ContentEntries(q.Request)...)
+		}
 		if r.MenuEntry == nil {
 			continue
 		}
 		switch entry, ok := r.MenuEntry(q.Request); {
 		case !ok:
-		case entry.IsContent:
-			content = append(content, entry)
 		case entry.IsAdvanced:
 			advanced = append(advanced, entry)
 		default:

@@ -67,8 +67,8 @@ func (q *request) renderAccountAdmin(name string, f *page.Form) error {
 		q.Redirect("/circle")
 		return nil
 	}
-	keeperState, restorable := q.handoverState()
-	body := accountAdminBody{account.FullName(acc), acc.LoginName, q.displayName(acc), q.keepsBox(acc.ID), q.otherKeeperCanSign(acc.ID), restorable, len(keeperState.Keepers) == 2, !q.canIssueResetLink(acc.ID), q.removalNotices(acc.ID)}
+	keeperCount, restorable := q.keyRecoveryState()
+	body := accountAdminBody{account.FullName(acc), acc.LoginName, q.displayName(acc), q.keepsBox(acc.ID), q.otherKeeperCanSign(acc.ID), restorable, keeperCount == 2, !q.canIssueResetLink(acc.ID), q.featureRoutes.removalNotices(q.Request, acc.ID)}
 	return q.Render(name, page.Page{Title: q.Translate(name+".title", "name", body.DisambiguatedName), ActiveTab: "more", Form: f, Body: body})
 }
 
@@ -143,7 +143,7 @@ func (q *request) renderResetPassword(f *page.Form) error {
 	}
 	body := resetPasswordBody{BoxNames: q.LocalBoxNames(), Code: q.R.PathValue("code"), Name: account.FullName(c.Account), Login: c.Account.LoginName,
 		KeepsBoxes: q.keepsBox(c.Account.ID), OtherKeeperCanSign: q.otherKeeperCanSign(c.Account.ID), CurrentUser: q.otherLoggedInUser(c.Account.ID)}
-	_, body.CanRestoreSigningKey = q.handoverState()
+	_, body.CanRestoreSigningKey = q.keyRecoveryState()
 	return q.Render("reset", page.Page{Title: q.Translate("reset.title"), Form: f, Body: body})
 }
 

@@ -2,12 +2,9 @@ package web
 
 import (
 	"net/http"
-	"slices"
 	"strings"
 
 	"redhen/appliance/account"
-	"redhen/appliance/feature/devices/connectui"
-	"redhen/appliance/feature/sitehost/access"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/public/domain"
 )
@@ -24,7 +21,7 @@ type secureLogin struct{ CheckURL, LoginURL string }
 // returns nil if the page must stay. The query parameter "plain" keeps it on plain HTTP.
 func (q *request) offerSecureLogin(body loginBody) *secureLogin {
 	if q.R.TLS != nil || q.R.Method != http.MethodGet || q.R.URL.Query().Has("plain") || q.cfg.ReadOnlyReason != nil ||
-		body.NeedsPassword || body.IsResetRequested || body.CanInherit || needsSameOrigin(q.R.FormValue("to")) {
+		body.NeedsPassword || body.IsResetRequested || body.CanInherit || q.needsSameOrigin(q.R.FormValue("to")) {
 		return nil
 	}
 	base := q.domainStatus().HomeNameURL
@@ -37,9 +34,9 @@ func (q *request) offerSecureLogin(body loginBody) *secureLogin {
 
 // needsSameOrigin reports whether the path after a login belongs to an app, a service or a site. They
 // have their state at the address where they sent the user to log in.
-func needsSameOrigin(to string) bool {
-	prefixes := []string{"/oidc/", access.SiteLoginPath, access.SitePathPrefix}
-	return connectui.IsApprovalPath(to) || slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(to, p) })
+func (s *Server) needsSameOrigin(to string) bool {
+	_, ok := s.featureRoutes.findReturnPath(to)
+	return ok
 }
 
 // handleReachCheck tells the script of a login page that the HTTPS address leads to the box that

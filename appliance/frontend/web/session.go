@@ -7,7 +7,6 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/account/cookie"
-	"redhen/appliance/feature/devices/connectui"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/system/firstboot"
 	"redhen/provision/ident"
@@ -95,7 +94,8 @@ func (q *request) renderLogin(f *page.Form) error {
 	body.IsSessionLost = cookieErr == nil && !f.Failed()
 	body.CanInherit = q.canInherit()
 	body.NeedsPassword = q.R.FormValue("again") != ""
-	body.IsFromApp = connectui.IsApprovalPath(f.Get("to"))
+	returnPath, _ := q.featureRoutes.findReturnPath(f.Get("to"))
+	body.IsFromApp = returnPath.IsApp
 	if f.Get("to") == "" { // the link would lose the page that the user wants to open
 		body.HomeLink = q.findHomeLink()
 	}
@@ -138,7 +138,7 @@ func (q *request) handleLogin() error {
 		q.RedirectFlash(page.SafeRedirectPath(f.Get("to")), page.Flash{IsError: true, Text: q.Translate("guessed", "n", stats.failureCount, "since", q.FormatTime(stats.firstFailureTime)), Details: []string{q.Translate("guessed.do")}})
 		return nil
 	}
-	if warning, ok := q.features.resetWarning(q.Request); ok {
+	if warning, ok := q.featureRoutes.passwordWarning(q.Request); ok {
 		q.RedirectFlash(page.SafeRedirectPath(f.Get("to")), warning)
 		return nil
 	}

@@ -33,11 +33,13 @@ import (
 	"redhen/appliance/feature/photos/photosui"
 	"redhen/appliance/feature/quotas"
 	"redhen/appliance/feature/remoteaccess"
+	"redhen/appliance/feature/services/oidcui"
 	"redhen/appliance/feature/sharing/albumsui"
 	"redhen/appliance/feature/sharing/linksui"
 	"redhen/appliance/feature/sharing/sharelink"
 	"redhen/appliance/feature/sitehost/access"
 	"redhen/appliance/feature/sitehost/site"
+	"redhen/appliance/feature/sitehost/siteloginui"
 	"redhen/appliance/feature/websites/sitesui"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
@@ -218,44 +220,46 @@ func (te *testEnv) newServer(c testConfig) *Server {
 	te.t.Helper()
 	m, workingDomain := te.maintenance, func() string { return te.server.workingHost() }
 	files := filesui.New(filesui.Config{SpaceOpener: c.SpaceOpener, AccountLister: te.Circle, Status: te.monitor, TrashPurger: te.newTrash(), Authenticator: te.accounts, Albums: c.Albums, MonotonicNow: c.Now})
-	f := Features{
-		FilePages:     files,
-		PhotoPages:    &photosui.Pages{Library: photolib.New(photolib.Config{Now: c.Now}), SpaceOpener: c.SpaceOpener, FilePages: files, Albums: c.Albums},
-		ConnectPages:  &connectui.Pages{AppPasswords: te.Circle, AccountFinder: te, LoginFlows: c.SessionService, Status: te.monitor, PublicDomain: workingDomain},
-		RecoveryPages: &losthouse.Pages{Circle: te.Circle, RejoinManager: m, StatusReporter: te.monitor},
-		Routes: []page.Routes{
-			(&eviction.Pages{StatusReporter: te.monitor, FilePages: files}).Routes(),
-			(&calendarui.Pages{SpaceOpener: c.SpaceOpener, Organizer: organizer.New()}).Routes(),
-			(&gifts.Pages{Preparer: giftPreparer{te, c.IsHardToFind}, Flasher: c.CardWriter}).Routes(),
-			(&remoteaccess.Pages{DomainManager: te.publicDomain, Registrar: te.freeDomain, KeeperKeys: te.Circle}).Routes(),
-			(&quotas.Pages{Circle: te.Circle, StatusReporter: te.monitor}).Routes(),
-			(&maintenance.Pages{
-				Membership: te, Updater: m, DataDiskSelector: &m.disks, ExternalPeerConfig: m, Circle: te.Circle, StatusReporter: te.monitor,
-				PeerPort: te.PeerPort, FactoryResetter: m, ClaimGuard: c.ClaimGuard,
-			}).Routes(),
-		},
+	te.t.Cleanup(files.Close)
+	photos := &photosui.Pages{Library: photolib.New(photolib.Config{Now: c.Now}), SpaceOpener: c.SpaceOpener, FilePages: files, Albums: c.Albums}
+	routes := []page.Routes{
+		files.Routes(),
+		photos.Routes(),
+		(&connectui.Pages{AppPasswords: te.Circle, AccountFinder: te, LoginFlows: c.SessionService, Status: te.monitor, PublicDomain: workingDomain}).Routes(),
+		(&losthouse.Pages{Circle: te.Circle, RejoinManager: m, StatusReporter: te.monitor}).Routes(),
+		siteloginui.Routes(nil), // no test opens these pages, but logins return to them
+		oidcui.AuthorizeRoutes(nil),
+		(&eviction.Pages{StatusReporter: te.monitor, FilePages: files}).Routes(),
+		(&calendarui.Pages{SpaceOpener: c.SpaceOpener, Organizer: organizer.New()}).Routes(),
+		(&gifts.Pages{Preparer: giftPreparer{te, c.IsHardToFind}, Flasher: c.CardWriter}).Routes(),
+		(&remoteaccess.Pages{DomainManager: te.publicDomain, Registrar: te.freeDomain, KeeperKeys: te.Circle}).Routes(),
+		(&quotas.Pages{Circle: te.Circle, StatusReporter: te.monitor}).Routes(),
+		(&maintenance.Pages{
+			Membership: te, Updater: m, DataDiskSelector: &m.disks, ExternalPeerConfig: m, Circle: te.Circle, StatusReporter: te.monitor,
+			PeerPort: te.PeerPort, FactoryResetter: m, ClaimGuard: c.ClaimGuard,
+		}).Routes(),
 	}
 	if c.Albums != nil {
-		f.PhotoPages.Reactions = album.NewReactionStore(*c.Albums, c.Now)
-		f.Routes = append(f.Routes, albumsui.New(f.PhotoPages, c.Now).Routes())
+		photos.Reactions = album.NewReactionStore(*c.Albums, c.Now)
+		routes = append(routes, albumsui.New(photos, c.Now).Routes())
 	}
 	if c.Sites != nil {
 		files.ShowSites(sitesui.FileLinks{Sites: *c.Sites})
 		gate := access.New(access.Config{Sites: *c.Sites})
-		f.Routes = append(f.Routes, sitesui.New(sitesui.Config{Sites: c.Sites}, sitesui.FrontendDeps{SiteAccessGate: gate, FilePages: files, SpaceOpener: c.SpaceOpener, BoxSettings: te.Circle, WorkingDomain: workingDomain}).Routes())
+		routes = append(routes, sitesui.New(sitesui.Config{Sites: c.Sites}, sitesui.FrontendDeps{SiteAccessGate: gate, FilePages: files, SpaceOpener: c.SpaceOpener, BoxSettings: te.Circle, WorkingDomain: workingDomain}).Routes())
 	}
 	if c.Links != nil {
-		f.Routes = append(f.Routes, (&linksui.Pages{LinkManager: c.Links, Albums: *c.Albums, OutdatedBoxes: files.DescribeOutdatedBoxes, WorkingPublicDomain: workingDomain}).Routes())
+		routes = append(routes, (&linksui.Pages{LinkManager: c.Links, Albums: *c.Albums, OutdatedBoxes: files.DescribeOutdatedBoxes, WorkingPublicDomain: workingDomain}).Routes())
 	}
 	if c.Handover != nil {
-		c.Config.Handover = c.Handover
-		f.Routes = append(f.Routes, (&handovers.Pages{HandoverManager: c.Handover, CodeChecker: page.NewClaimPolicy("", 0, nil).WithAltCode(c.Handover.CheckPresenceCode)}).Routes())
+		c.OnUserActivity = c.Handover.RecordSignOfLife
+		routes = append(routes, (&handovers.Pages{HandoverManager: c.Handover, CodeChecker: page.NewClaimPolicy("", 0, nil).WithAltCode(c.Handover.CheckPresenceCode)}).Routes())
 	}
 	if c.PhotoImport.Jobs != nil {
-		f.Routes = append(f.Routes, (&importui.Pages{Config: c.PhotoImport, Spaces: c.SpaceOpener, Users: te, Status: te.monitor}).Routes())
+		routes = append(routes, (&importui.Pages{Config: c.PhotoImport, Spaces: c.SpaceOpener, Users: te, Status: te.monitor}).Routes())
 	}
 	c.Operations = te.newOperations(c)
-	s, err := New(c.Config, f)
+	s, err := New(c.Config, routes...)
 	if err != nil {
 		te.t.Fatal(err)
 	}

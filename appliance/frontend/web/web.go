@@ -3,8 +3,8 @@
 //
 // The package only translates between users and the packages that do the work, which it knows
 // through the interfaces in services.go. It serves setup, login, the home page, and the pages of
-// the circle and the account. All other pages come from the packages below admin and user, which
-// the caller creates and passes in as [Features].
+// the circle and the account. All other pages come from features, which the caller
+// passes in as [page.Routes]. The package imports no feature, and works with any subset of them.
 //
 // The comments use these terms:
 //
@@ -21,7 +21,6 @@
 package web
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"embed"
@@ -29,7 +28,6 @@ import (
 	"net/http"
 	"sync"
 
-	"redhen/appliance/feature/photos/photosui"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/recent"
 	"redhen/appliance/frontend/web/wifiui"
@@ -42,8 +40,7 @@ var templates embed.FS
 // Server serves the web UI. It is safe for concurrent use.
 type Server struct {
 	cfg           Config
-	features      Features
-	featureRoutes []page.Routes // of all features, including the named ones
+	featureRoutes featureRoutes
 	renderer      *page.Renderer
 	mux           *http.ServeMux
 	routeAccess   map[string]string // by pattern
@@ -56,21 +53,20 @@ type Server struct {
 
 	pendingLogins *pendingLoginStore
 	recentFiles   *recent.Cache[recent.Files]
-	recentPhotos  *recent.Cache[photosui.PhotoSummary]
+	recentPhotos  *recent.Cache[page.HomePhotos]
 }
 
 var _ http.Handler = (*Server)(nil)
 
 // New returns a Server. An attempt to join a circle makes progress only while Run is running.
-func New(cfg Config, features Features) (*Server, error) {
-	if err := cmp.Or(cfg.validate(), features.validate()); err != nil {
+func New(cfg Config, features ...page.Routes) (*Server, error) {
+	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	s := &Server{cfg: cfg, features: features, mux: http.NewServeMux(), joinTracker: newJoinTracker(), shortLinks: newShortLinkStore(cfg.MonotonicNow), failedLogins: newFailedLoginTracker(cfg.Now), pendingLogins: newPendingLoginStore(cfg.MonotonicNow)}
-	s.recentFiles, s.recentPhotos = recent.NewFilesCache(cfg.MonotonicNow), recent.NewCache[photosui.PhotoSummary](cfg.MonotonicNow, 0, 4) // the photo cache has a maximum age of 0, because the photo library knows when it has to reload
+	s := &Server{cfg: cfg, featureRoutes: features, mux: http.NewServeMux(), joinTracker: newJoinTracker(), shortLinks: newShortLinkStore(cfg.MonotonicNow), failedLogins: newFailedLoginTracker(cfg.Now), pendingLogins: newPendingLoginStore(cfg.MonotonicNow)}
+	s.recentFiles, s.recentPhotos = recent.NewFilesCache(cfg.MonotonicNow), recent.NewCache[page.HomePhotos](cfg.MonotonicNow, 0, 4) // the photo cache has a maximum age of 0, because the photo library knows when it has to reload
 	s.routeAccess, s.reachToken = map[string]string{}, rand.Text()
 	folders := []fs.FS{templates, wifiui.Templates}
-	s.featureRoutes = append([]page.Routes{features.FilePages.Routes(), features.PhotoPages.Routes(), features.ConnectPages.Routes(), features.RecoveryPages.Routes()}, features.Routes...)
 	for _, r := range s.featureRoutes {
 		s.registerRouteGroup(r)
 		if r.Templates != nil {
@@ -81,23 +77,22 @@ func New(cfg Config, features Features) (*Server, error) {
 	s.renderer, err = page.New(page.Config{
 		BoxID: cfg.BoxID, Circle: cfg.Circle, HostNames: cfg.HostNames, LookupSession: s.sessionFromCookie, PublicDomain: s.workingHost, Logger: cfg.Logger, Now: cfg.Now, MonotonicNow: cfg.MonotonicNow, Languages: i18n.Languages(),
 		HasPasskey: s.hasPasskey, UseConfirmation: cfg.SessionService.UseConfirmation,
-		Operations: cfg.Operations, Login: cfg.SessionService.Login, DegradedReason: cfg.ReadOnlyReason, HasUnreadActivity: s.hasUnread, Sidebar: s.sidebar, UserNames: s.userDisplayNames,
-		IsPartitioned: cfg.CircleRecords.Partitioned, IsCatchingUp: cfg.IsCatchingUp,
+		Operations: cfg.Operations, Login: cfg.SessionService.Login, DegradedReason: cfg.ReadOnlyReason, HasUnreadActivity: s.featureRoutes.hasUnread, Sidebar: s.sidebar, UserNames: s.userDisplayNames,
+		IsPartitioned: cfg.CircleRecords.Partitioned, IsCatchingUp: cfg.IsCatchingUp, IsPagePath: s.hasPage,
 	}, folders...)
 	if err != nil {
 		return nil, err
 	}
-	features.PhotoPages.RenderFirstPage = func(r *page.Request, photos photosui.PhotoSummary) error {
-		return (&request{s, r}).renderHome(&photos)
+	if gallery := s.featureRoutes.gallery(); gallery != nil {
+		render := func(r *page.Request, photos page.HomePhotos) error { return (&request{s, r}).renderHome(&photos) }
+		gallery.AttachHome(render, s.recentPhotos.InvalidateUser)
 	}
-	features.PhotoPages.OnVisibilityChange = s.recentPhotos.InvalidateUser
 	s.registerRoutes()
 	return s, nil
 }
 
 // Run runs the jobs that outlast a request, until ctx is done. It always returns nil.
 func (s *Server) Run(ctx context.Context) error {
-	defer s.features.FilePages.Close()
 	var background sync.WaitGroup
 	defer background.Wait()
 	background.Go(func() { s.renderer.RunJobs(ctx) })

@@ -26,9 +26,6 @@ var templates embed.FS
 // reminderPeriod is how long users are reminded to review their credentials.
 const reminderPeriod = 90 * 24 * time.Hour
 
-// IsDownloading tells the first page of a blank box that a restore is in progress.
-const IsDownloading page.Section[bool] = "restore-in-progress"
-
 // Pages serves the pages. All fields but Disks are required.
 type Pages struct {
 	Manager    *rebuild.Manager
@@ -65,7 +62,7 @@ func (p *Pages) Routes() page.Routes {
 	}
 	return page.Routes{
 		Templates: templates, Sessionless: blank, Cards: page.Cards{page.CardsRestore: p.actionCards},
-		Sections:      IsDownloading.From(func(*page.Request) bool { return p.Manager.Status().CircleName != "" }),
+		SetupPath:     p.setupPath,
 		Authenticated: map[string]page.Handler{"POST /me/restored": page.WithCommitTimeout(p.handleReviewed)},
 		BoxKeeper:     map[string]page.Handler{"GET /box/rejoin": page.WithForm(p.handleRejoin), "POST /box/rejoin": page.WithForm(p.handleRejoin)},
 	}
@@ -347,4 +344,12 @@ func (p *Pages) handleRejoin(q *page.Request, f *page.Form) (err error) {
 		return q.RenderFormError(f, err, show, "ticket", "password")
 	}
 	return q.RedirectWithMessage("/circle", q.Translate("rebuild.rejoin.done"))
+}
+
+// setupPath leads from the first page of a blank box to a restore that is in progress.
+func (p *Pages) setupPath() string {
+	if p.Manager.Status().CircleName == "" {
+		return ""
+	}
+	return "/restore"
 }

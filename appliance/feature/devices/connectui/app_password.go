@@ -126,3 +126,13 @@ func (p *Pages) handleRevokeAppPassword(q *page.Request, f *page.Form) error {
 	})
 	return nil
 }
+
+// accountParts lists the connected clients on the account page.
+func (p *Pages) accountParts(q *page.Request) []page.Part {
+	acc, _ := p.AccountFinder.Account(q.UserSession.LoginName) // the account page has just read the account
+	clients := ListConnectedClients(q, acc)
+	if len(clients) == 0 {
+		return nil
+	}
+	return []page.Part{{Page: "devices", Template: "account-clients", Data: clients}}
+}

@@ -60,7 +60,7 @@ type Pages struct {
 	DescribeUploadReaders func(q *page.Request, folderNames ...string) []string
 }
 
-// Routes returns the handlers and templates of the pages. See also [Pages.ServeLoginFlow].
+// Routes returns the handlers and templates of the pages.
 func (p *Pages) Routes() page.Routes {
 	routes := map[string]page.Handler{
 		"POST /me/devices":                      page.WithCommitTimeout(page.WithForm(p.handleCreateAppPassword)),
@@ -83,7 +83,16 @@ func (p *Pages) Routes() page.Routes {
 	for _, kind := range []clientKind{kindPhone, kindComputer, kindCalendar, kindNetworkFolder} {
 		routes["GET "+kind.pagePath()] = func(q *page.Request) error { return p.renderConnectPage(q, kind, p.newConnectForm(q)) }
 	}
-	return page.Routes{Templates: Templates, Authenticated: routes, Cards: page.Cards{page.CardsOther: p.deviceCards}, MenuEntry: p.devicesEntry}
+	return page.Routes{
+		Templates:     Templates,
+		Authenticated: routes,
+		Cards:         page.Cards{page.CardsOther: p.deviceCards},
+		MenuEntry:     p.devicesEntry,
+		Parts:         page.Parts{page.SlotAccount: p.accountParts},
+		StatusLine:    p.statusLine,
+		AppHandler:    p.loginFlowHandler,
+		ReturnPaths:   []page.ReturnPath{{Prefix: approvalPathPrefix, IsApp: true}},
+	}
 }
 
 // clientKind is the kind of client to connect. Each kind has its own section of the page.

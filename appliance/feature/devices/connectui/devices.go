@@ -185,15 +185,9 @@ func (p *Pages) deviceCards(q *page.Request, r status.Report) (cards []page.Acti
 	return cards
 }
 
-// StatusLine is a short link to the status of a user's devices. Text is empty if there is no phone.
-type StatusLine struct {
-	Text, Path     string
-	NeedsAttention bool
-}
-
-// StatusLine describes the phone that the user has connected last or, without one, the last device
+// statusLine describes the phone that the user has connected last or, without one, the last device
 // that has uploaded photos.
-func (p *Pages) StatusLine(q *page.Request, r status.Report) StatusLine {
+func (p *Pages) statusLine(q *page.Request, r status.Report) page.StatusLine {
 	o, _ := p.overview(q) // the devices page shows the error
 	var s device.Status
 	for _, d := range o.Devices {
@@ -201,9 +195,9 @@ func (p *Pages) StatusLine(q *page.Request, r status.Report) StatusLine {
 			s = d
 		}
 	}
-	line := StatusLine{Path: devicesPath, NeedsAttention: true}
+	line := page.StatusLine{Path: devicesPath, NeedsAttention: true}
 	if s.ID == "" {
-		return StatusLine{}
+		return page.StatusLine{}
 	} else if s.LastUpload.IsZero() {
 		line.Text = q.Translate("devices.line.none", "name", s.Name)
 	} else if newest := p.newestBackedUp(q, r, s); newest.IsZero() {

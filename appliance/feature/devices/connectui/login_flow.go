@@ -20,21 +20,21 @@ const (
 	approvalPathPrefix = loginFlowPath + "/flow/"
 )
 
-// IsLoginFlowRequest reports whether r is a client app's request to start or to poll a login flow,
-// which [Pages.ServeLoginFlow] handles. These requests change nothing and read no cookie, so they
-// need no same-origin check.
-func IsLoginFlowRequest(r *http.Request) bool {
-	return r.Method == http.MethodPost && (r.URL.Path == loginFlowPath || r.URL.Path == loginPollPath)
+// loginFlowHandler returns the handler for a client app's request to start or to poll a login flow,
+// and nil for any other request. These requests change nothing and read no cookie, so they need no
+// same-origin check.
+func (p *Pages) loginFlowHandler(r *http.Request) func(*page.Request) {
+	if r.Method == http.MethodPost && (r.URL.Path == loginFlowPath || r.URL.Path == loginPollPath) {
+		return p.serveLoginFlow
+	}
+	return nil
 }
 
-// IsApprovalPath reports whether path belongs to the page that asks a user to approve a client.
-func IsApprovalPath(path string) bool { return strings.HasPrefix(path, approvalPathPrefix) }
-
-// ServeLoginFlow handles a client app's request to start a login flow or to poll it. The URLs in
+// serveLoginFlow handles a client app's request to start a login flow or to poll it. The URLs in
 // the response use the scheme and host of the request, because clients reject a different scheme.
 // The host redhen.local is replaced with this box's own host name, because in another house
 // redhen.local names a different box.
-func (p *Pages) ServeLoginFlow(q *page.Request) {
+func (p *Pages) serveLoginFlow(q *page.Request) {
 	if q.R.URL.Path == loginFlowPath {
 		token, link := p.LoginFlows.StartLoginFlow(q.R.UserAgent())
 		writeJSON(q, http.StatusOK, map[string]any{

@@ -64,7 +64,7 @@ func (v *request) handleGrid() error {
 	}
 	params.Del("m") // a flash message does not select other photos
 	if len(params) == 0 && v.RenderFirstPage != nil {
-		return v.RenderFirstPage(v.Request, v.newSummary(all))
+		return v.RenderFirstPage(v.Request, v.newSummary(all).homePhotos())
 	}
 	b := v.newGrid(all, params)
 	if v.isOwnSpace() && len(v.scope) == 0 && v.searchQuery == "" {
@@ -81,14 +81,6 @@ func (v *request) handleGrid() error {
 func (p *Pages) EmptyGrid(q *page.Request) Grid {
 	uploadNote := func() string { return p.FilePages.DescribePhotosTabReaders(q, photosRoot) }
 	return Grid{UploadNote: uploadNote, Title: q.Translate("photos.title"), SpaceName: q.UserSession.LoginName, MaxSelectedPhotos: maxSelectedPhotos, AlbumsEnabled: p.Albums != nil, Section: sections[photometa.Visible], PathListURL: "/photos"}
-}
-
-// HomeToolbar is like [Pages.EmptyGrid] for the home page, which also asks the user to review what a
-// partner gets.
-func (p *Pages) HomeToolbar(q *page.Request) Grid {
-	b := p.EmptyGrid(q)
-	b.Scope.Review = (&request{Pages: p, Request: q}).pendingReview()
-	return b
 }
 
 // newGrid returns the page of the search results that params select.

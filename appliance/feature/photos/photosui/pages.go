@@ -47,10 +47,10 @@ type Pages struct {
 	// ReadOnlySpace returns a view of all files in a partner's space. It is required if Albums is set.
 	ReadOnlySpace func(ident.ShardID) (*space.FS, error)
 	// RenderFirstPage renders the first page of all of a user's photos, which is also the home page.
-	// Package web sets it. If it is nil, that page looks like all others.
-	RenderFirstPage func(*page.Request, PhotoSummary) error
+	// [Pages.AttachHome] sets it. If it is nil, that page looks like all others.
+	RenderFirstPage func(*page.Request, page.HomePhotos) error
 	// OnVisibilityChange is called after a user has moved photos into or out of Archive or Hidden.
-	// Package web sets it to drop its cached home page. It may be nil.
+	// [Pages.AttachHome] sets it to drop the cached home page. It may be nil.
 	OnVisibilityChange func(ident.AccountID)
 
 	zipServer zipstream.Server // for archives with other people's photos
@@ -58,7 +58,7 @@ type Pages struct {
 
 // Routes returns the handlers and templates of the pages.
 func (p *Pages) Routes() page.Routes {
-	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
+	return page.Routes{Templates: Templates, Gallery: p, IsOriginExempt: isShareTargetRequest, Authenticated: map[string]page.Handler{
 		"GET /photos":            p.handler((*request).handleGrid),
 		"GET /photos/search":     p.handler((*request).handleSearchPage),
 		"POST /photos/several":   p.handler((*request).handleSelection),

@@ -13,10 +13,10 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// IsShareTargetRequest reports whether the user has sent r from another app's share menu. Such a
+// isShareTargetRequest reports whether the user has sent r from another app's share menu. Such a
 // request has no origin. The browser marks it with "Sec-Fetch-Site: none", which no web page can
 // cause (W3C Fetch Metadata Request Headers, "Directly User-Initiated Requests").
-func IsShareTargetRequest(r *http.Request) bool {
+func isShareTargetRequest(r *http.Request) bool {
 	origin := r.Header.Get("Origin")
 	return r.URL.EscapedPath() == page.ShareTargetPath && r.Header.Get("Sec-Fetch-Site") == "none" && (origin == "" || origin == "null")
 }

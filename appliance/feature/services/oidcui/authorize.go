@@ -19,7 +19,7 @@ const consentPath = "/oidc/consent"
 func AuthorizeRoutes(p *oidc.Provider) page.Routes {
 	handle := func(q *page.Request) error { return handleAuthorize(p, q) }
 	logOut := func(q *page.Request) error { return handleLogout(p, q) }
-	return page.Routes{Templates: templates, LoginOptional: map[string]page.Handler{
+	return page.Routes{Templates: templates, ReturnPaths: []page.ReturnPath{{Prefix: "/oidc/"}}, LoginOptional: map[string]page.Handler{
 		"GET " + oidc.AuthorizePath: handle, "POST " + consentPath: handle, "GET " + oidc.LogoutPath: logOut, "POST " + confirmLogoutPath: logOut,
 	}}
 }

@@ -62,7 +62,7 @@ func New(g *photosui.Pages, monotonicNow func() time.Time) *Pages {
 
 // Routes returns the handlers and templates of the pages.
 func (p *Pages) Routes() page.Routes {
-	return page.Routes{Templates: Templates, Cards: page.Cards{page.CardsKeeper: p.orphanCards}, Sections: HomeSection.From(p.sharedWithUser), Authenticated: map[string]page.Handler{
+	return page.Routes{Templates: Templates, Cards: page.Cards{page.CardsKeeper: p.orphanCards}, Parts: page.Parts{page.SlotHomeShared: p.homeParts}, Authenticated: map[string]page.Handler{
 		"GET /albums":          p.wrapHandler((*pageRequest).handleAlbumList),
 		"GET /live/albums":     p.wrapHandler((*pageRequest).handleLiveAlbumList),
 		"POST /albums/back":    p.wrapHandler(page.WithForm((*pageRequest).handleRestoreAlbum)),

@@ -100,8 +100,14 @@ func (a *albumRequest) handleThumbnail() error {
 	return nil
 }
 
-// HomeSection lists albums on the home page of a user who has no photos.
-const HomeSection page.Section[[]AlbumTile] = "albums-shown"
+// homeParts lists albums on the home page of a user who has no photos.
+func (p *Pages) homeParts(q *page.Request) []page.Part {
+	tiles := p.sharedWithUser(q)
+	if len(tiles) == 0 {
+		return nil
+	}
+	return []page.Part{{Page: "albums", Template: "albums-shown", Data: tiles}}
+}
 
 // sharedWithUser returns the newest albums that others share with the current user.
 func (p *Pages) sharedWithUser(q *page.Request) []AlbumTile {

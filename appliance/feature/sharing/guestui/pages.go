@@ -48,7 +48,7 @@ func New(links *sharelink.Manager, library *photolib.Library, l *shaper.Shaper) 
 // Routes returns the handlers and templates of the pages. They are served without a session, even
 // if a user is logged in.
 func (p *Pages) Routes() page.Routes {
-	return page.Routes{Templates: Templates, Sessionless: map[string]page.Handler{
+	return page.Routes{Templates: Templates, IsOriginExempt: isGuestFormRequest, Sessionless: map[string]page.Handler{
 		"GET /s/{key}":                p.pageHandler((*guestRequest).handleLandingPage),
 		"POST /s/{key}/password":      p.linkHandler(page.WithForm((*guestRequest).handlePassword), (*guestRequest).renderError),
 		"GET /s/{key}/folder/{token}": p.pageHandler((*guestRequest).handleFolder),
@@ -74,10 +74,10 @@ func (p *Pages) Routes() page.Routes {
 	}}
 }
 
-// IsGuestFormRequest reports whether r may have come from a form on a guest page. These pages have
+// isGuestFormRequest reports whether r may have come from a form on a guest page. These pages have
 // the referrer policy "no-referrer", so browsers send "Origin: null" and the form cannot pass a
 // same-origin check. The share link's secret key in the URL authorizes such a form instead.
-func IsGuestFormRequest(r *http.Request) bool {
+func isGuestFormRequest(r *http.Request) bool {
 	site := r.Header.Get("Sec-Fetch-Site")
 	return strings.HasPrefix(r.URL.EscapedPath(), PathPrefix) && r.Header.Get("Origin") == "null" && (site == "" || site == "same-origin")
 }

@@ -36,7 +36,11 @@ const (
 // Routes returns the handlers and templates with which users log in to the websites behind g.
 func Routes(g *access.Gate) page.Routes {
 	login := func(q *page.Request) error { return HandleSiteLogin(g, q) }
-	return page.Routes{Templates: Templates, LoginOptional: map[string]page.Handler{"GET " + access.SiteLoginPath: login, "POST " + access.SiteLoginPath: login}}
+	return page.Routes{
+		Templates:     Templates,
+		LoginOptional: map[string]page.Handler{"GET " + access.SiteLoginPath: login, "POST " + access.SiteLoginPath: login},
+		ReturnPaths:   []page.ReturnPath{{Prefix: access.SiteLoginPath}, {Prefix: access.SitePathPrefix}},
+	}
 }
 
 // HandleSiteLogin logs a user in to a website that the circle hosts. It handles requests for

@@ -88,8 +88,14 @@ func (q *request) handleLiveList() error {
 	})
 }
 
-// HomeSection lists sites on the home page of a user who has no photos.
-const HomeSection page.Section[[]filesui.SiteLink] = "sites-shown"
+// homeParts lists sites on the home page of a user who has no photos.
+func (p *Pages) homeParts(q *page.Request) []page.Part {
+	sites := p.homePageSites(q)
+	if len(sites) == 0 {
+		return nil
+	}
+	return []page.Part{{Page: "sites", Template: "sites-shown", Data: sites}}
+}
 
 // homePageSites returns the newest sites that the requesting user can view at this box, for the
 // home page.
@@ -118,6 +124,6 @@ func (q *request) handleRestoreSite(f *page.Form) error {
 	return q.redirectWithResult(err, "/sites", newSiteLink(s).URL, page.Flash{Text: q.Translate("album.back.done", "title", s.Title)})
 }
 
-func menuEntry(q *page.Request) (page.MenuEntry, bool) {
-	return page.MenuEntry{Path: "/sites", Label: q.Translate("sites.title"), Icon: "sites", IsContent: true}, true
+func menuEntries(q *page.Request) []page.MenuEntry {
+	return []page.MenuEntry{{Path: "/sites", Label: q.Translate("sites.title"), Icon: "sites"}}
 }

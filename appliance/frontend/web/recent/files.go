@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/filetype"
 	"redhen/appliance/media/photometa"
@@ -70,7 +69,7 @@ func isDocument(media string) bool {
 // isListable reports whether a file belongs in the list of recent files.
 func isListable(i space.Info) bool {
 	names := strings.Split(i.Path[1:], "/")
-	if len(names) > 1 && (names[0] == string(organizer.KindCalendar) || names[0] == string(organizer.KindAddressBook)) {
+	if len(names) > 1 && (names[0] == space.CalendarsFolder || names[0] == space.ContactsFolder) {
 		return false
 	}
 	if photometa.ParseVisibility(i.Props[photometa.VisibilityProp]) != photometa.Visible {
