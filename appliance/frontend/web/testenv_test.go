@@ -53,6 +53,7 @@ import (
 	"redhen/provision/p2p/p2papi"
 	"redhen/provision/pair"
 	"redhen/provision/roster"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/fsm/circlestate/circlestatetest"
@@ -269,9 +270,11 @@ func (te *testEnv) newServer(c testConfig) *Server {
 // allTemplates returns the templates of this package and of all its features, enabled or not.
 func allTemplates() []fs.FS {
 	all := []fs.FS{templates}
-	dirs, _ := filepath.Glob("*/*ui") // the pattern is valid
-	for _, dir := range dirs {
-		all = append(all, os.DirFS(dir))
+	for _, pattern := range []string{"*/templates", "*/*/templates"} {
+		dirs, _ := filepath.Glob(filepath.Join(testkit.RepositoryPath("appliance/feature"), pattern)) // the pattern is valid
+		for _, dir := range dirs {
+			all = append(all, os.DirFS(filepath.Dir(dir)))
+		}
 	}
 	return all
 }
