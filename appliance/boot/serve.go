@@ -11,7 +11,6 @@ import (
 	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/gateway"
 	"redhen/appliance/health/degraded"
-	"redhen/appliance/system/crashlog"
 	"redhen/appliance/system/disklock"
 	"redhen/appliance/system/disklock/datadir"
 	"redhen/appliance/system/release"
@@ -44,7 +43,7 @@ func Serve(ctx context.Context, cfg Config, started func(boxapi.BoxInfo) error) 
 	}
 	s := &supervisor{cfg: cfg, onStarted: started, stopFallback: func() {}}
 	defer func() { s.stopFallback() }()
-	if reason, crashedTwice := crashlog.FileInDir(cfg.StateDir).Read(); crashedTwice && !s.isReleaseOnTrial() {
+	if reason, crashedTwice := crashLogInDir(cfg.StateDir).Read(); crashedTwice && !s.isReleaseOnTrial() {
 		s.retryDelay = maxRetryDelayMultiple * cfg.DegradedRetryDelay // long enough for a user to read the error, and for handleSDCardResetRequest to act
 		if err := s.waitInFallback(ctx, degraded.Reason{Code: degraded.CodeStoppedUnexpectedly, Detail: reason}); err != nil {
 			return err
@@ -115,7 +114,7 @@ const (
 // if the box could not be opened, and otherwise [degraded.CodeStoppedUnexpectedly].
 func (s *supervisor) runOnce(ctx context.Context) (degraded.Code, error) {
 	s.stateDisk, s.remembered = newStateDisk(s.cfg), nil
-	crash := crashlog.FileInDir(s.cfg.StateDir)
+	crash := crashLogInDir(s.cfg.StateDir)
 	if !s.isReleaseOnTrial() { // record no crash while a new release is on trial: a crash rolls it back, and the previous release would mistake the recorded crash for its own
 		crash.StartRecording()
 	}

@@ -1,5 +1,4 @@
-// Package crashlog lets a box find out that it crashes soon after every start, and why.
-package crashlog
+package boot
 
 import (
 	"io"
@@ -11,15 +10,15 @@ import (
 	"redhen/provision/statedir"
 )
 
-// File is the path of the file to which the Go runtime writes the cause of a crash shortly
+// crashLog is the path of the file to which the Go runtime writes the cause of a crash shortly
 // after the box starts. A process cannot recover from a panic in an arbitrary goroutine, so the
 // next process reports the crash. A kill or a power cut writes nothing. All methods are best
 // effort: a disk error here never stops the box.
-type File string
+type crashLog string
 
-// FileInDir returns the crash file of a state directory.
-func FileInDir(dir string) File {
-	return File(filepath.Join(dir, statedir.CrashReportFile))
+// crashLogInDir returns the crash file of a state directory.
+func crashLogInDir(dir string) crashLog {
+	return crashLog(filepath.Join(dir, statedir.CrashReportFile))
 }
 
 // previousCrashHeader is the first line of the crash file of a run that follows a crash.
@@ -27,7 +26,7 @@ const previousCrashHeader = "the run before this one crashed\n"
 
 // Read returns the first line of the last run's crash output, and whether the run before that one
 // also crashed.
-func (file File) Read() (cause string, crashedTwice bool) {
+func (file crashLog) Read() (cause string, crashedTwice bool) {
 	f, err := os.Open(string(file))
 	if err != nil {
 		return "", false
@@ -40,7 +39,7 @@ func (file File) Read() (cause string, crashedTwice bool) {
 }
 
 // StartRecording truncates the file and directs the crash output of this run to it.
-func (file File) StartRecording() {
+func (file crashLog) StartRecording() {
 	last, _ := file.Read()
 	f, err := os.OpenFile(string(file), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -55,7 +54,7 @@ func (file File) StartRecording() {
 
 // StopRecording stops recording and removes the file, which shows that this run did not crash
 // early.
-func (file File) StopRecording() {
+func (file crashLog) StopRecording() {
 	debug.SetCrashOutput(nil, debug.CrashOptions{})
 	os.Remove(string(file))
 }
