@@ -39,10 +39,8 @@ func (s *Source) reactions() *album.ReactionStore {
 
 // nameOf returns the display name of a user, or else the account ID.
 func (s *Source) nameOf(id ident.AccountID) string {
-	var names map[ident.AccountID]string
-	_ = s.Node.ViewCircleState(func(v circlestate.View) error { // on error, the ID stands for the name
-		names = account.DisplayNames(v.Accounts())
-		return nil
+	names := circlestate.Read(s.Node, func(v circlestate.View) map[ident.AccountID]string { // on error, the ID stands for the name
+		return account.DisplayNames(v.Accounts())
 	})
 	if name, ok := names[id]; ok {
 		return name
