@@ -22,10 +22,10 @@ import (
 	"redhen/appliance/frontend/gateway"
 	"redhen/appliance/health/status"
 	"redhen/appliance/public/trafficcap"
+	"redhen/appliance/system/clocksync"
 	"redhen/appliance/system/firstboot"
 	"redhen/appliance/system/release"
 	"redhen/appliance/system/restore"
-	"redhen/appliance/system/selftest"
 	"redhen/appliance/system/wifisetup"
 	"redhen/provision/bootconfig"
 	"redhen/provision/ident"
@@ -219,7 +219,7 @@ func isOffline(c *core.Core) bool {
 	if !hasCard || c.Config.OverrideP2PConfig != nil || !status.AreDirectoriesUnusable(c.Host.DirectoryStatuses()) {
 		return false
 	}
-	_, err := selftest.LookUpTimeServers(context.Background())
+	_, err := clocksync.LookUpTimeServers(context.Background())
 	return err != nil
 }
 

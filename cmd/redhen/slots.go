@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"redhen/appliance/system/selftest"
+	"redhen/appliance/feature/maintenance/selftest"
 	"redhen/appliance/system/update"
 	"redhen/board/clock"
 	"redhen/images/layout"

@@ -11,11 +11,11 @@ import (
 	"sync/atomic"
 
 	"redhen/appliance/circle"
+	"redhen/appliance/feature/maintenance/selftest"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/monitor"
-	"redhen/appliance/system/selftest"
 	"redhen/appliance/system/update"
 	"redhen/images/disk/datadisk"
 	"redhen/images/layout"

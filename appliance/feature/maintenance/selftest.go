@@ -4,8 +4,8 @@ import (
 	"errors"
 	"io"
 
+	"redhen/appliance/feature/maintenance/selftest"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/system/selftest"
 )
 
 // selfTestBody is the template data of the self-test page and of its live section.

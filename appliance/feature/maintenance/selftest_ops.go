@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 
+	"redhen/appliance/feature/maintenance/selftest"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/i18n"
-	"redhen/appliance/system/selftest"
 )
 
 // SelfTests tests the box's hardware.

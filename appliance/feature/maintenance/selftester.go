@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"redhen/appliance/core"
-	"redhen/appliance/system/selftest"
+	"redhen/appliance/feature/maintenance/selftest"
 	"redhen/appliance/system/wifisetup"
 	"redhen/board/kmsg"
 )

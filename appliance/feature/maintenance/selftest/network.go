@@ -10,6 +10,7 @@ import (
 
 	"github.com/beevik/ntp"
 
+	"redhen/appliance/system/clocksync"
 	"redhen/board"
 	"redhen/board/clock"
 	"redhen/board/ethernet"
@@ -30,7 +31,7 @@ const (
 	settleTimeout = 30 * time.Second
 	// weakSignal is the strength below which Wi-Fi loses many packets, in hundredths of a dBm.
 	weakSignal = -8000
-	// timeServerTimeout limits the name lookup and each NTP query.
+	// timeServerTimeout limits each NTP query.
 	timeServerTimeout = 5 * time.Second
 )
 
@@ -42,17 +43,10 @@ func waitUntil(ctx context.Context, cond func() bool) {
 	}
 }
 
-// LookUpTimeServers resolves the name of the NTP pool that [QueryInternetClock] asks.
-func LookUpTimeServers(ctx context.Context) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeServerTimeout)
-	defer cancel()
-	return net.DefaultResolver.LookupHost(ctx, "0.gokrazy.pool.ntp.org")
-}
-
 // QueryInternetClock returns how far a time server is ahead of this machine. It asks the NTP pool
 // from which a box that boots from a card sets its clock.
 func QueryInternetClock(ctx context.Context) (offset time.Duration, err error) {
-	servers, err := LookUpTimeServers(ctx)
+	servers, err := clocksync.LookUpTimeServers(ctx)
 	for _, server := range servers[:min(len(servers), 2)] {
 		var r *ntp.Response
 		if r, err = ntp.QueryWithOptions(server, ntp.QueryOptions{Timeout: timeServerTimeout}); err == nil {
