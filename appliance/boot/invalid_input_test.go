@@ -22,29 +22,44 @@ import (
 	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/passkey"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/catalog"
 )
 
 // findInSource returns the distinct matches of the pattern's first group in the non-test Go files
-// below dir. The test therefore covers a new route or field without anyone having to add it.
-func findInSource(t *testing.T, dir, pattern string) (found []string) {
+// of the given files or folders, which are relative to appliance. It leaves out the declarations of operations.
+func findInSource(t *testing.T, pattern string, dirs ...string) (found []string) {
 	t.Helper()
 	re := regexp.MustCompile(pattern)
-	err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
-			return err
+	for _, dir := range dirs {
+		if !strings.HasSuffix(dir, ".go") {
+			dir += "/*.go"
 		}
-		b, err := os.ReadFile(path)
-		for _, m := range re.FindAllSubmatch(b, -1) {
-			found = append(found, string(m[1]))
+		for _, path := range testkit.Value(filepath.Glob(filepath.Join("..", dir))) {
+			if strings.HasSuffix(path, "_test.go") || strings.HasSuffix(path, "_api.go") {
+				continue
+			}
+			for _, m := range re.FindAllSubmatch(testkit.Value(os.ReadFile(path)), -1) {
+				found = append(found, string(m[1]))
+			}
 		}
-		return err
-	})
-	if err != nil || len(found) == 0 {
-		t.Fatalf("%s in %s: none, %v", pattern, dir, err)
+	}
+	if len(found) == 0 {
+		t.Fatalf("%s in %q: none", pattern, dirs)
 	}
 	slices.Sort(found)
 	return slices.Compact(found)
+}
+
+// pageFolders returns the folders that have pages, relative to appliance.
+func pageFolders() []string {
+	dirs := []string{"frontend/web", "frontend/web/*"}
+	for _, pattern := range []string{"feature/*/templates", "feature/*/*ui/templates"} {
+		for _, templates := range testkit.Value(fs.Glob(os.DirFS(".."), pattern)) {
+			dirs = append(dirs, filepath.Dir(templates))
+		}
+	}
+	return dirs
 }
 
 const routePattern = `"((?:GET|POST|PUT|DELETE) /[^" ]*)"`
@@ -123,7 +138,7 @@ func newPasskeyHandler(t *testing.T, b *testBox) http.Handler {
 
 // probePasskeys sends invalid responses to real passkey challenges.
 func (p routeProber) probePasskeys(values []string) {
-	routes := findInSource(p.t, "frontend/web/passkey", routePattern)
+	routes := findInSource(p.t, routePattern, "frontend/web/passkey")
 	for _, form := range []string{"", "password=a+guess"} {
 		if res := p.send("POST /passkey/register", "", form); res.Code != http.StatusForbidden || res.Header().Get("Set-Cookie") != "" {
 			p.t.Errorf("a session begins to add a passkey with %q: status %d", form, res.Code)
@@ -144,8 +159,8 @@ func (p routeProber) probePasskeys(values []string) {
 }
 
 func (p routeProber) probeWebUI(values []string) {
-	fields := findInSource(p.t, "frontend/web", `(?:\.Get\(|FormValue\(|Form\[)"([a-z-]+)"`)
-	routes := slices.DeleteFunc(findInSource(p.t, "frontend/web", routePattern), func(r string) bool {
+	fields := findInSource(p.t, `(?:\.Get\(|FormValue\(|Form\[)"([a-z-]+)"`, pageFolders()...)
+	routes := slices.DeleteFunc(findInSource(p.t, routePattern, pageFolders()...), func(r string) bool {
 		return r == "POST /logout" || r == "POST /me/password" || r == "POST /me/elsewhere"
 	})
 	for _, r := range routes {
@@ -153,7 +168,7 @@ func (p routeProber) probeWebUI(values []string) {
 			routes = append(routes, own, strings.Replace(own, "{path...}", "a.txt", 1))
 		}
 	}
-	for _, do := range findInSource(p.t, "frontend/web/user/filesui/actions.go", `case "([a-z]+)":`) {
+	for _, do := range findInSource(p.t, `case "([a-z]+)":`, "feature/files/filesui/actions.go") {
 		routes = append(routes, "POST /files/anna?do="+do)
 	}
 	routes = append(routes, "POST /files/anna/a.txt?do=restore", "POST /files/anna/a.txt?do=replace")
@@ -180,7 +195,7 @@ func (p routeProber) probeWebUI(values []string) {
 }
 
 func (p routeProber) probeWebDAV(values []string) {
-	names := append(findInSource(p.t, "frontend/dav", `"(X-[A-Za-z-]+)"`), "Timeout", "Lock-Token")
+	names := append(findInSource(p.t, `"(X-[A-Za-z-]+)"`, "frontend/dav", "feature/calendars/caldav"), "Timeout", "Lock-Token")
 	for _, v := range values {
 		header := []string{"Destination", "/dav/anna/copy.txt"}
 		for _, name := range names {
