@@ -1,6 +1,6 @@
 // Package page is the framework for all web pages of a box. It provides the page layout, forms and
 // their validation errors, user-facing error messages, flash messages, and fragments that update
-// automatically. Other packages, such as maintenanceui, add the pages themselves.
+// automatically. Other packages, such as filesui, add the pages themselves.
 package page
 
 import (

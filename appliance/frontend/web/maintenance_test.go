@@ -215,7 +215,7 @@ func (te *testEnv) RetireThisBox(ctx context.Context, progress func(circle.Retir
 
 func (te *testEnv) HasRetired() bool { return te.hasLeft.Load() }
 
-// FactoryReset implements [maintenanceui.FactoryResetter].
+// FactoryReset implements [maintenance.FactoryResetter].
 func (m *fakeMaintenance) FactoryReset() error { m.resetCount++; return nil }
 
 func (te *testEnv) CancelRetire(context.Context) error { return nil }

@@ -1,4 +1,4 @@
-// Package photos sorts the photos and videos of a space (a replicated file tree) into a timeline by
+// Package photolib sorts the photos and videos of a space (a replicated file tree) into a timeline by
 // the time at which they were taken, and maintains a thumbnail for each. A holder is a box that
 // stores a replica of the space.
 //
