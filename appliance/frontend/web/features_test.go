@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"redhen/appliance/circle"
+	"redhen/appliance/feature/merges"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 )
@@ -71,4 +72,17 @@ func TestFeatures_NoneIsRequired(t *testing.T) {
 	check(w.newBrowser(), "/login", "/forgot", "/p")
 	check(w.newLoggedInBrowser("ada"), "/", "/more", "/advanced", "/me", "/me/card", "/box", "/invite/box", "/invite/person",
 		"/circle", "/circle/manage", "/circle/log", "/circle/people/ada")
+}
+
+func TestFeatures_RenderPartsWithTheirOwnTemplates(t *testing.T) {
+	w, _ := newSingleBoxEnv(t)
+	applicants := func(*page.Request) []page.Part {
+		return []page.Part{{Page: "marry", Template: "suitor", Data: merges.Applicant{Heading: "<b>Hill Farm</b>"}}}
+	}
+	server, err := New(w.server.cfg, page.Routes{Templates: merges.Templates, Parts: page.Parts{page.SlotJoinRequests: applicants}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.server = server
+	w.newLoggedInBrowser("ada").Get("/invite/box").WantHTML(`<article class="caller"><h2 data-said>&lt;b&gt;Hill Farm&lt;/b&gt;</h2>`)
 }
