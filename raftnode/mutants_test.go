@@ -223,7 +223,7 @@ var mutants = []mutant{
 	{name: "forget the backlogs of other boxes at a restart", failingTest: fullDisksScenario, mutation: skipStatement},
 	{name: "call a space safe although its waiting writes were lost with their box", failingTest: fullDisksScenario, mutation: skipStatement},
 	{name: "leave a member's waiting writes out of their status", failingTest: "TestSummaryFor_CoversWritesToOtherSpaces", testPackage: "../appliance/health/rules", mutation: skipStatement},
-	{name: "warn a member about a space in which they have no files", failingTest: "TestSummaryFor_CoversWritesToOtherSpaces", testPackage: "../appliance/health/rules", mutation: `if len(k.PossibleAuthors) > 0 { return k.Committed.summarizeShared(tr, "calm.shared") }`},
+	{name: "warn a member about a space in which they have no files", failingTest: "TestSummaryFor_CoversWritesToOtherSpaces", testPackage: "../appliance/health/rules", mutation: `if len(k.PossibleAuthors) > 0 { return k.Committed.summarizeShared(tr, "summary.shared") }`},
 	{name: "name a lost file to an author who cannot open it", failingTest: "TestMemberStatus_NamesLostFilesAsTheMemberKnowsThem", testPackage: "../appliance/appliancetest", mutation: `if !ok { return f.Path }`},
 	{name: "list hidden photos behind a link", failingTest: visibilityStory, testPackage: "../appliance/appliancetest", mutation: `info.Props = nil`},
 	{name: "open a space to somebody who is no member", failingTest: visibilityStory, testPackage: "../appliance/appliancetest", mutation: `right = max(right, circlestate.PermissionView)`},

@@ -24,7 +24,7 @@ const (
 // Errors for names and passwords that break the rules.
 var (
 	// ErrInvalidLoginName means that the text is not a valid login name.
-	ErrInvalidLoginName = i18n.InField("login", i18n.Conflict("bad-login", "said.bad-login"))
+	ErrInvalidLoginName = i18n.InField("login", i18n.Conflict("bad-login", "refusal.bad-login"))
 	// ErrReservedLoginName means that the name has another meaning in URLs.
 	ErrReservedLoginName = i18n.InField("login", i18n.Conflict("bad-login", "error.reserved"))
 	// ErrWeakPassword means that a password is too short or too well known.

@@ -84,7 +84,7 @@ func TestAudit_TellsUserWhatTheSocketDidInTheirName(t *testing.T) {
 			t.Errorf("events: got %q, want %q", got, want)
 		}
 		ada := b.LoggedInBrowser("ada")
-		ada.Get("/circle/log").WantText("@diary.socket-files", "@diary.socket-access-key").WantNo("bens-bucket", "spy", "@diary.logged-late")
+		ada.Get("/circle/log").WantText("@eventlog.socket-files", "@eventlog.socket-access-key").WantNo("bens-bucket", "spy", "@eventlog.logged-late")
 		ada.Get("/me/security").WantText("@audit.none")
 
 		browser := b.LoggedInBrowser("ben")
@@ -224,7 +224,7 @@ func TestAudit_DeliversAfterAnOutage(t *testing.T) {
 		mill.Start()
 		hill.Start()
 		env.WaitUntil("the event arrives", 5*time.Minute, func() bool { return len(auditEvents(t, mill)) > 0 })
-		mill.LoggedInBrowser("bert").Get("/circle/log").WantText("@diary.logged-late")
+		mill.LoggedInBrowser("bert").Get("/circle/log").WantText("@eventlog.logged-late")
 		mails.SetDown(false)
 		env.WaitUntil("the email is sent", 20*time.Minute, func() bool { return len(mails.EmailsTo("ben")) > 0 })
 		oak.Destroy()

@@ -15,7 +15,7 @@ func TestContacts_CannotBeDestroyedThroughWebDAVOrFilesPage(t *testing.T) {
 		card := []byte("BEGIN:VCARD\r\nVERSION:3.0\r\nUID:1\r\nFN:Ben\r\nEND:VCARD\r\n")
 		requestAsZoe(box, "PUT", "/remote.php/dav/addressbooks/users/zoe/Personal/ben.vcf", card).WantStatus(http.StatusCreated).WantHTML("")
 		requestAsZoe(box, "DELETE", "/dav/zoe/Contacts", nil).WantStatus(http.StatusForbidden).WantHTML(refusal)
-		requestAsZoe(box, "PUT", "/dav/zoe"+file, nil).WantStatus(http.StatusForbidden).WantText("@trouble.calendar-invalid.what")
+		requestAsZoe(box, "PUT", "/dav/zoe"+file, nil).WantStatus(http.StatusForbidden).WantText("@problem.calendar-invalid.what")
 		requestAsZoe(box, "PUT", "/dav/zoe"+file, card).WantStatus(http.StatusNoContent)
 
 		box.MustWrite("zoe", "/other", []byte("other"))
@@ -30,7 +30,7 @@ func TestContacts_CannotBeDestroyedThroughWebDAVOrFilesPage(t *testing.T) {
 				t.Errorf("%q: status %d without the explanation", form, got.StatusCode)
 			}
 		}
-		browser.PostForm("/files/zoe/?do=replace", "new", "other", "old", file[1:]).WantText("@trouble.calendar-invalid.what")
+		browser.PostForm("/files/zoe/?do=replace", "new", "other", "old", file[1:]).WantText("@problem.calendar-invalid.what")
 		box.MustHaveFile("zoe", file, card)
 	})
 }

@@ -22,7 +22,7 @@ func TestUploads_WithWrongChecksumStoreNothing(t *testing.T) {
 		browser.PostForm("/upload/zoe/a?size=100000").WantNo(id) // the upload starts again
 
 		form := "--b\r\nContent-Disposition: form-data; name=files; filename=a\r\n\r\n" + file + "\r\n--b--\r\n"
-		browser.Do("POST", "/files/zoe/?do=upload", strings.NewReader(form), append(wrong, "Content-Type", "multipart/form-data; boundary=b")...).WantText("@trouble.checksum.what")
+		browser.Do("POST", "/files/zoe/?do=upload", strings.NewReader(form), append(wrong, "Content-Type", "multipart/form-data; boundary=b")...).WantText("@problem.checksum.what")
 		requestAsZoe(box, "GET", "/dav/zoe/a", nil).WantStatus(http.StatusNotFound)
 	})
 }

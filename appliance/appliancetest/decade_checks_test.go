@@ -247,7 +247,7 @@ func falseClaims(r status.Report, holders map[string][]string, fewest int) (clai
 
 // statusProblems returns what else is untrue in a report, and the votes that are still to be given.
 func (c *decadeCircle) statusProblems(r status.Report, holders map[string][]string, fewest int) (problems []string) {
-	if fewest >= 2 && (r.SafetyVerdict != status.VerdictSafe || !pagetest.Contains(r.SummaryText, fmt.Sprint("@calm.safe|n=", fewest))) {
+	if fewest >= 2 && (r.SafetyVerdict != status.VerdictSafe || !pagetest.Contains(r.SummaryText, fmt.Sprint("@summary.safe|n=", fewest))) {
 		problems = append(problems, fmt.Sprintf("%q, with at least %d copies of everything", r.SummaryText, fewest))
 	}
 	for name, houses := range holders {

@@ -106,7 +106,7 @@ func (d *decade) rewindRansomware() {
 		}
 	}
 	robin := d.anyHouse().LoggedInBrowser("robin")
-	robin.Get("/removed/robin/all").Submit("@forgood.button") // without the password
+	robin.Get("/removed/robin/all").Submit("@delete-permanently.button") // without the password
 	robin.WaitForText("/", "@rewind.notice").Click("@rewind.notice.button").Submit("@rewind.title", "disconnect", id)
 	robin.WaitForText("/rewinding/robin", "@rewind.done")
 	d.revoked = append(d.revoked, laptop)
@@ -300,8 +300,8 @@ func (d *decade) splitOff(h *decadeHouse) *decadeCircle {
 	must(d.t, splitManagerOf(h).CopyOneSidedData(d.t.Context(), []string{h.Name}, appliancetest.MustAccountID(d.t, h.Box, h.KeeperLogin), nil))
 	keeper.WaitForText("/circle/part?box="+h.Name, "Both sides have everyone’s files.")
 	keeper.PostWithPassword("/circle/part", h.KeeperLogin, "box", h.Name)
-	keeper.WaitForText("/box/out", "@out.own")
-	keeper.PostWithPassword("/box/out/own", h.KeeperLogin, "circle", "Ducks").WantText("@own.done|circle=Ducks")
+	keeper.WaitForText("/box/out", "@left-circle.own")
+	keeper.PostWithPassword("/box/out/own", h.KeeperLogin, "circle", "Ducks").WantText("@own-circle.done|circle=Ducks")
 	d.dropHouse(h)
 	alone := &decadeCircle{houses: []*decadeHouse{h}, library: maps.Clone(d.library), isSplitOff: true}
 	d.waitForNewSecrets(d.houses[0])

@@ -63,7 +63,7 @@ func TestDirectories_PagesSayWhatWasChecked(t *testing.T) {
 		ada.PostForm("/box/directories/test")
 		ada.WaitForText("/box/care", "@directories.check.failed|name=BitTorrent directory")
 
-		ada.PostForm("/box/directories").WantText("@strangers.not")
+		ada.PostForm("/box/directories").WantText("@public-directories.not")
 		ada.WaitForText(house, "public directories are off")
 	})
 }

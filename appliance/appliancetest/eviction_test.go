@@ -126,11 +126,11 @@ func TestEviction_RemovesLastCopyThirtyDaysAfterOwnerReadsNotice(t *testing.T) {
 		oak, mill := boxes[0], boxes[1]
 		zoe := mill.LoggedInBrowser("zoe")
 		before := listAsDesktopClient(zoe).WantText("redhen").Text()
-		h.setHostedUsers(oak).WantText("Your box still stores The person zoe’s files", "@going.when.unread")
-		h.setHostedUsers(mill).WantText("@going.box.last.among|spaces=The person zoe’s files")
+		h.setHostedUsers(oak).WantText("Your box still stores The person zoe’s files", "@eviction.when.unread")
+		h.setHostedUsers(mill).WantText("@eviction.box.last.among|spaces=The person zoe’s files")
 		h.keeperSession(mill).Get("/").WantText("Your box has one of the last copies of The person zoe’s files")
 		h.checkAfterDays(40, oak, 2)
-		pagetest.WantNo(t, zoe.Get("/").WantText("@calm.ending|all=Your files", "Soon no house will store your files", "in 30 days", "Download all").Text(), "@checklist.phone.text")
+		pagetest.WantNo(t, zoe.Get("/").WantText("@summary.ending|all=Your files", "Soon no house will store your files", "in 30 days", "Download all").Text(), "@checklist.phone.text")
 		zoe.Get("/files/zoe").WantText("@kept.ending", "What to do")
 		if names := zipEntryNames(t, zoe.Get("/going/zip")); !slices.Contains(names, "zoe/photo") {
 			t.Errorf("everything: %q", names)
@@ -141,18 +141,18 @@ func TestEviction_RemovesLastCopyThirtyDaysAfterOwnerReadsNotice(t *testing.T) {
 		}
 		h.waitUntilSpaceLost(mill)
 		checkFrontendsReportLostSpace(t, zoe)
-		home := zoe.Get("/").WantText("@calm.nowhere|all=Your files", "the notice period has ended", "Start again", "@going.home")
+		home := zoe.Get("/").WantText("@summary.nowhere|all=Your files", "the notice period has ended", "Start again", "@eviction.home")
 		home.WantStatus(http.StatusOK).WantHTML("data-lost") // this attribute hides "Add photos"
-		h.keeperSession(oak).Get("/box").WantText("@going.box.lost")
-		zoe.PostForm("/lost/zoe").WantText("@going.anew.unwilling")
+		h.keeperSession(oak).Get("/box").WantText("@eviction.box.lost")
+		zoe.PostForm("/lost/zoe").WantText("@eviction.anew.unwilling")
 		h.keeperSession(oak).PostForm("/lost/zoe").WantStatus(http.StatusNotFound)
 		h.setHostedUsers(oak, "zoe")
-		zoe.PostForm("/lost/zoe").WantText("@going.anew.done")
+		zoe.PostForm("/lost/zoe").WantText("@eviction.anew.done")
 		if now := listAsDesktopClient(zoe); now.StatusCode != http.StatusMultiStatus || now.Text() == before || !strings.Contains(now.Text(), "anew") {
 			t.Errorf("a desktop app that was off meanwhile hears %d %s", now.StatusCode, now.Text())
 		}
 		mill.MustWrite("zoe", "/new", h.photo)
-		zoe.PostForm("/lost/zoe").WantText("@going.anew.not-lost")
+		zoe.PostForm("/lost/zoe").WantText("@eviction.anew.not-lost")
 		oak.MustHaveFile("zoe", "/new", h.photo)
 	})
 }
@@ -172,9 +172,9 @@ func TestEviction_UnreadNoticeStartsAfterSixtyDays(t *testing.T) {
 		h.setHostedUsers(oak, "mia", "zoe")
 		h.checkAfterDays(20, oak, 0)
 		h.setHostedUsers(oak, "mia")
-		h.keeperSession(oak).Get("/").WantText("@going.keeper.head")
+		h.keeperSession(oak).Get("/").WantText("@eviction.keeper.head")
 		mia := oak.LoggedInBrowser("mia")
-		mia.Get("/").WantText("@going.head.last", "Hens", "@going.when.unread", "Download all")
+		mia.Get("/").WantText("@eviction.head.last", "Hens", "@eviction.when.unread", "Download all")
 		if names := zipEntryNames(t, mia.Get("/going/zip")); !slices.Equal(names, []string{"Hens/"}) {
 			t.Errorf("what mia may download: %q", names)
 		}
@@ -213,10 +213,10 @@ func TestEviction_LostSpaceReturnsWhenLastHolderRejoins(t *testing.T) {
 			return s.CompleteCopies == 2 && len(s.LaggingReplicas) == 0
 		})
 		h.setHostedUsers(mill)
-		zoe.Get("/").WantText("Backed up in 2 houses.", "@calm.going|house=Hill Top", "The copy at Mill Lane will be deleted on", "in 30 days")
+		zoe.Get("/").WantText("Backed up in 2 houses.", "@summary.going|house=Hill Top", "The copy at Mill Lane will be deleted on", "in 30 days")
 		h.WaitUntil("one house is left", time.Minute, func() bool { _, s := h.statusReport(oak); return s.CompleteCopies == 1 && s.SoleHolderHouse != "" })
 		time.Sleep(10 * time.Second) // simulated; Mill Lane learns that its copy no longer counts
-		zoe.Get("/").WantText("@calm.last|all=Your files|house=Hill Top")
+		zoe.Get("/").WantText("@summary.last|all=Your files|house=Hill Top")
 
 		hill.Machine.SetUnplugged(true)
 		time.Sleep(15 * time.Second)
@@ -228,8 +228,8 @@ func TestEviction_LostSpaceReturnsWhenLastHolderRejoins(t *testing.T) {
 		checkFrontendsReportLostSpace(t, zoe)
 		h.setHostedUsers(oak, "zoe")
 		h.setHostedUsers(mill, "zoe")
-		zoe.Get("/lost/zoe").WantText("@going.anew.back")
-		zoe.PostForm("/lost/zoe").WantText("@going.anew.done")
+		zoe.Get("/lost/zoe").WantText("@eviction.anew.back")
+		zoe.PostForm("/lost/zoe").WantText("@eviction.anew.done")
 		oak.MustWrite("zoe", "/new", h.photo)
 
 		hill.Machine.SetUnplugged(false)

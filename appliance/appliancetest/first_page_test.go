@@ -68,7 +68,7 @@ func TestFirstPage_UnclaimedGift(t *testing.T) {
 			form := s.gift.NewBrowser().Get("/")
 			return form.Submit("@receive.button", "code", s.prepared.ClaimCode, "person", "Gil", "password", appliancetest.PasswordFor("gil"))
 		}
-		s.oak.LoggedInBrowser("ada").Get("/me/card").WantText("@fridge.visit", "@fridge.enter.report").WantNo("@fridge.call")
+		s.oak.LoggedInBrowser("ada").Get("/me/card").WantText("@emergency-card.visit", "@emergency-card.enter.report").WantNo("@emergency-card.call")
 		s.oak.LoggedInBrowser("ada").Get("/me/card").WantHTML("<bdi>gil</bdi>") // the giver entered only a username
 		s.gift.LoggedInBrowser("ada").Get("/me/card").WantHTML("<bdi>Gil</bdi>")
 		s.gift.NewBrowser().Get("/").WantText("@receive.login").WantNo("@receive.apart.head")
@@ -76,7 +76,7 @@ func TestFirstPage_UnclaimedGift(t *testing.T) {
 
 		burn(s.oak)
 		wantRecipeFromFirstPage(s.t, s.gift)
-		claim().WantText("@receive.apart.head", "@receive.apart.setup", "@receive.apart.refused").WantNo("@receive.head", "@said.needs-house")
+		claim().WantText("@receive.apart.head", "@receive.apart.setup", "@receive.apart.refused").WantNo("@receive.head", "@refusal.needs-house")
 		s.gift.NewBrowser().Get("/").Click("@claimed.link").Click("@forgot.link").WantText("@forgot.self.gift")
 
 		appliancetest.TakeOverFromFirstPage(s.t, s.gift, "Oak Street")
@@ -101,12 +101,12 @@ func TestReplaceOwnBox_AtUnclaimedGift(t *testing.T) {
 		gift, _ := s.gift.Circle().Roster().Box(s.gift.ID())
 		ada.Get("/circle/houses/" + string(gift.House)).WantText("@circle.kept.gift")
 		ada.Get("/invite/box").Click("@circle.gift").WantText("@gift.text")
-		ticketPage := ada.Get("/invite/box").Submit("@new.get.invite").WantText("@ticket.own.text", "@waiting.none.own").WantNo("@waiting.none")
+		ticketPage := ada.Get("/invite/box").Submit("@new.get.invite").WantText("@box-invitation.own.text", "@waiting.none.own").WantNo("@waiting.none")
 		link := testkit.Value(url.Parse(ticketPage.Matches(`href="(http://redhen\.local/p[^"]+)"`)[0]))
 
 		replacement := s.StartBox("new", "Oak Street", s.Net.AddMachine())
 		atNewBox := replacement.NewBrowser()
-		atNewBox.Get("/").Click("@hello.replace").WantText("@replace.text", "@replace.ask.report")
+		atNewBox.Get("/").Click("@first-run.replace").WantText("@replace.text", "@replace.ask.report")
 		form := atNewBox.Get(link.RequestURI()).WantNo("@join.head")
 		progress := form.Submit("@replace.button", "ticket", link.String(), "house", "Oak Street", "login", "ada", "password", password)
 		progressPath := "/joining?me=" + progress.Field("me")
@@ -134,7 +134,7 @@ func TestFirstPage_LockedGift(t *testing.T) {
 		s.gift.Crash()
 		burn(s.oak)
 		s.gift.Start()
-		s.gift.NewBrowser().WaitForText("/", "@stuck.locked.do")
+		s.gift.NewBrowser().WaitForText("/", "@degraded.locked.do")
 		wantRecipeFromFirstPage(s.t, s.gift)
 	})
 }
@@ -213,7 +213,7 @@ func TestNoMajority_PagesLeadToTakeover(t *testing.T) {
 		burn(oak)
 
 		bert.Get("/circle").WantText("@circle.apart").Click("@circle.apart.link").WantText("@takeover.text")
-		bert.PostForm("/me/elsewhere").WantText("@said.needs-house").WantNo("@error.late")
+		bert.PostForm("/me/elsewhere").WantText("@refusal.needs-house").WantNo("@error.late")
 
 		replacement := w.StartBox("new", "Oak Street", w.Net.AddMachine())
 		ada := appliancetest.UserFor("ada")
@@ -224,7 +224,7 @@ func TestNoMajority_PagesLeadToTakeover(t *testing.T) {
 			return bert.PostWithPassword("/invite/box/answer", "bert", "which", string(replacement.ID()), "say", "yes")
 		}
 		bert.Get("/invite/box").WantText("@invite.box.apart", "@waiting.yes").WantNo("@waiting.replaces", "@waiting.same")
-		approve().WantText("@said.needs-house").WantNo("@error.late")
+		approve().WantText("@refusal.needs-house").WantNo("@error.late")
 
 		if !mill.Circle().Inviter().PendingJoins()[0].JoinsExistingHouse {
 			t.Error("the house has no box before the takeover")
@@ -247,7 +247,7 @@ func TestFirstPage_WaitingForAccountData(t *testing.T) {
 		mill.Stop()
 		must(t, os.RemoveAll(filepath.Join(mill.StateDir, statedir.ShardsDir)))
 		mill.Start()
-		mill.NewBrowser().WaitForText("/", "@stuck.no-records.do")
+		mill.NewBrowser().WaitForText("/", "@degraded.no-records.do")
 		oak.Start()
 		mill.WaitForFile("ada", "/"+recipeName, []byte(recipeText), 5*time.Minute)
 		wantRecipeFromFirstPage(t, mill)
@@ -258,9 +258,9 @@ func TestFirstPage_WaitingForApproval(t *testing.T) {
 	appliancetest.WithWebEnv(t, testFeatures, func(t *testing.T, w *appliancetest.Env) {
 		oak := appliancetest.StartBoxWithCircle(w, "oak", "Oak Street", "Henhouse", "ada", w.Net.AddMachine())
 		gift := w.StartBoxFromSDCard(appliancetest.PrepareGift(t, oak, false).FirstBootSettings, w.Net.AddMachine())
-		gift.NewBrowser().WaitForText("/", "@hello.gift.yes.text")
+		gift.NewBrowser().WaitForText("/", "@first-run.gift.yes.text")
 		burn(oak)
-		gift.NewBrowser().Get("/").WantText("@hello.gift.off.text").Click("@hello.gift.off.link").WantText("@claim.text")
+		gift.NewBrowser().Get("/").WantText("@first-run.gift.off.text").Click("@first-run.gift.off.link").WantText("@claim.text")
 	})
 }
 

@@ -20,10 +20,10 @@ func TestGift_ReservesShareForRecipient(t *testing.T) {
 	withQuotaEnv(t, 2, func(w *appliancetest.Env, boxes []*appliancetest.Box) {
 		t, oak := w.T, boxes[0]
 		ada := oak.LoggedInBrowser("ada")
-		ada.Get("/invite/box").WantText("@room.disk.small|disk=32 GB")
+		ada.Get("/invite/box").WantText("@quota.disk.small|disk=32 GB")
 		ada.Get("/invite/gift").WantText("@gift.share.disk|disk=32 GB").WantHTML(`value="50" checked`)
-		ada.PostForm("/invite/gift", "invitee", "Eve", "house", "Quay", "reserve", "95").WantText("@need.reserve")
-		download := ada.PostForm("/invite/gift", "invitee", "Eve", "house", "Quay", "reserve", "25").WantText("@room.disk.small")
+		ada.PostForm("/invite/gift", "invitee", "Eve", "house", "Quay", "reserve", "95").WantText("@required.reserve")
+		download := ada.PostForm("/invite/gift", "invitee", "Eve", "house", "Quay", "reserve", "25").WantText("@quota.disk.small")
 		ada.Get(download.FinalPath + "/redhen.toml").WantHTML(`keeper_share = "25"`)
 
 		p, err := oak.Circle().PrepareGift(circle.GiftOptions{Location: circle.BoxLocation{HouseName: "Gift House", BoxName: "gift"}, RecipientLogin: "gil", IsPreApproved: true})
@@ -54,7 +54,7 @@ func TestGift_ReservesShareForRecipient(t *testing.T) {
 			return gil.PostForm("/box", "reserve", share, "hold", "ada", "hold", "bert", "hold", "zoe")
 		}
 		gil.Get("/box").WantHTML(`name="reserve" type="text" value="50"`)
-		save("half").WantStatus(http.StatusUnprocessableEntity).WantText("@need.reserve")
+		save("half").WantStatus(http.StatusUnprocessableEntity).WantText("@required.reserve")
 		gift.LoggedInBrowser("ada").PostForm("/box", "reserve", "10")
 		if n := gift.Circle().KeeperShare(); n != 50 || oak.Circle().KeeperShare() != 10 {
 			t.Errorf("the gift reserves %d%%, and the giver's box %d%%", n, oak.Circle().KeeperShare())

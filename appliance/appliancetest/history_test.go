@@ -144,7 +144,7 @@ func TestPurge_LeavesNoTraceWithinADay(t *testing.T) {
 		time.Sleep(time.Minute)
 		robin := mill.LoggedInBrowser("robin")
 		robin.PostForm("/files/robin/secret.txt?do=remove")
-		robin.Get("/removed/robin/all").Submit("@forgood.button", "password", appliancetest.PasswordFor("robin")).WantText("@removed.empty")
+		robin.Get("/removed/robin/all").Submit("@delete-permanently.button", "password", appliancetest.PasswordFor("robin")).WantText("@removed.empty")
 		if len(filesWithSecret()) == 0 {
 			t.Fatal("the search finds nothing to begin with")
 		}

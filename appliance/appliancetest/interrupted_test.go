@@ -31,7 +31,7 @@ func TestSplit_BoxThatMissedItFollows(t *testing.T) {
 		v.WaitUntil("mill is out", 2*time.Minute, mill.Circle().IsBoxExcluded)
 		oak.Start()
 		v.WaitUntil("oak hears that it is out", 2*time.Minute, oak.Circle().IsBoxExcluded)
-		mill.LoggedInBrowser("anna").PostWithPassword("/box/out/own", "anna", "circle", "Bantams", "with", string(oak.ID())).WantText("@own.done|circle=Bantams")
+		mill.LoggedInBrowser("anna").PostWithPassword("/box/out/own", "anna", "circle", "Bantams", "with", string(oak.ID())).WantText("@own-circle.done|circle=Bantams")
 		oak.Crash()
 		time.Sleep(10 * time.Second)
 		if !slices.ContainsFunc(appliancetest.ReportedFaults(v.T, mill), func(f status.Fault) bool {

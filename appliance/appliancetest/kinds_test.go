@@ -77,7 +77,7 @@ func TestKinds_Theft(t *testing.T) {
 		mill.LoggedInBrowser("sam").Get("/").WantText("@theft.own.8|titles=“sam-wiki”")
 		mill.LoggedInBrowser("anna").Get("/circle/review").WantText("@review.item.11", "@review.revoke.11", "@review.item.13|title=sam-bucket|box=elm", "@review.revoke.13",
 			"@review.item.12|title=kim-forum|box=elm", "@review.item.12|title=sam-forum|box=elm", "@review.program.hint|box=elm", "@review.revoke.12")
-		mill.LoggedInBrowser("kim").Get("/circle/log").WantText("@diary.client-secret-revoked|service=sam-wiki", "@diary.metrics-password-revoked", "@diary.service-email-revoked")
+		mill.LoggedInBrowser("kim").Get("/circle/log").WantText("@eventlog.client-secret-revoked|service=sam-wiki", "@eventlog.metrics-password-revoked", "@eventlog.service-email-revoked")
 		others := slices.DeleteFunc(datakind.All(), func(k *datakind.Kind) bool { return k == datakind.Accounts })
 		for _, k := range slices.Backward(slices.Insert(others, 0, datakind.Accounts)) { // the account comes last, because the rest ends with it
 			if k.Theft == datakind.Reviewed {
@@ -140,12 +140,12 @@ func TestKinds_Split(t *testing.T) {
 		sam.recordStates()
 		bela := leaves.LoggedInBrowser("bela")
 		bela.PostWithPassword("/circle/part", "bela", "box", string(leaves.ID()), "anyway", "yes")
-		bela.WaitForText("/box/out", "@out.own")
+		bela.WaitForText("/box/out", "@left-circle.own")
 		owner := leaves.LoggedInBrowser("sam")
 		owner.Get("/box/out").WantHTML(`href="/me/export"`, `href="/buckets/sam-bucket"`)
 		owner.Get("/buckets/sam-bucket").WantStatus(200)
 		owner.Get("/me/export").WantStatus(200)
-		bela.PostWithPassword("/box/out/own", "bela", "circle", "Ducks").WantText("@own.done|circle=Ducks")
+		bela.PostWithPassword("/box/out/own", "bela", "circle", "Ducks").WantText("@own-circle.done|circle=Ducks")
 		sam.settle(leaves)
 		for _, k := range datakind.All() {
 			old, left := splitEffects(k, true)

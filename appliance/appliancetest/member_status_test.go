@@ -37,13 +37,13 @@ func TestMemberStatus_CoversUploadsUntilTheMemberDismissesTheirLoss(t *testing.T
 		w.WaitForReplication(2, 5*time.Minute)
 		zoeID := appliancetest.MustAccountID(t, oak, "zoe")
 		appliancetest.RewindFiles{t, testkit.Value(oak.Space(t.Context(), zoeID, share))}.MustPut("/thesis.bin", string(appliancetest.RandomBytes(1, 16<<20)))
-		oak.LoggedInBrowser("zoe").Get("/").WantNo("@calm.safe")
+		oak.LoggedInBrowser("zoe").Get("/").WantNo("@summary.safe")
 		time.Sleep(20 * time.Second)
 		must(t, albumsOf(oak).SetMemberPermission(t.Context(), appliancetest.MustAccountID(t, oak, "ada"), share, circlestate.SpaceMember{Account: zoeID}))
 		for _, box := range boxes {
-			box.LoggedInBrowser("zoe").Get("/").WantText("@calm.shared").WantNo("@calm.safe")
+			box.LoggedInBrowser("zoe").Get("/").WantText("@summary.shared").WantNo("@summary.safe")
 			box.LoggedInBrowser("zoe").Get("/storage").WantText("@storage.backup.waiting")
-			box.LoggedInBrowser("eddi").Get("/").WantText("@calm.safe")
+			box.LoggedInBrowser("eddi").Get("/").WantText("@summary.safe")
 		}
 
 		oak.Destroy()
@@ -54,13 +54,13 @@ func TestMemberStatus_CoversUploadsUntilTheMemberDismissesTheirLoss(t *testing.T
 		must(t, mill.Circle().TakeOver(t.Context(), []string{"Oak Street"}, "bert", appliancetest.PasswordFor("bert")))
 		time.Sleep(15 * time.Second)
 		zoe := mill.LoggedInBrowser("zoe")
-		zoe.Get("/circle").WantText("@calm.stranded.one", "@fault.writes-stranded.do")
-		mill.LoggedInBrowser("eddi").Get("/circle").WantNo("@calm.stranded.one", "@fault.writes-stranded.do")
+		zoe.Get("/circle").WantText("@summary.stranded.one", "@fault.writes-stranded.do")
+		mill.LoggedInBrowser("eddi").Get("/circle").WantNo("@summary.stranded.one", "@fault.writes-stranded.do")
 
 		mill.LoggedInBrowser("ada").Get("/circle/missing").Submit("@stranded.button").WantNo("@backlog.removed.one")
 		zoe.Get("/circle").WantText("@fault.writes-stranded.do")
-		zoe.Get("/").WantText("@calm.stranded.one").Click("@home.do.lost").WantText("@stranded.shared", "@backlog.removed.one").
-			Submit("@stranded.button").WantText("@stranded.done").WantNo("@calm.stranded.one")
+		zoe.Get("/").WantText("@summary.stranded.one").Click("@home.do.lost").WantText("@stranded.shared", "@backlog.removed.one").
+			Submit("@stranded.button").WantText("@stranded.done").WantNo("@summary.stranded.one")
 		zoe.Get("/circle").WantNo("@fault.writes-stranded.do")
 	})
 }

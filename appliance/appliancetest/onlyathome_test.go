@@ -82,7 +82,7 @@ func TestOnlyAtHome_TellsTheUserWhenTheSocketTurnsItOff(t *testing.T) {
 
 		appliancetest.AtSocket(t, b, boxapi.SetPasswordOnlyAtHome, boxapi.SetPasswordOnlyAtHomeRequest{Login: "ben", Enabled: new(false)})
 		ben.WaitForText("/", "@audit.only-at-home")
-		ben.WaitForText("/circle/log", "@diary.socket-only-at-home").WantText("@diary.home-password-off")
+		ben.WaitForText("/circle/log", "@eventlog.socket-only-at-home").WantText("@eventlog.home-password-off")
 		ben.Get("/me").WantText("@only-at-home.off")
 	})
 }

@@ -297,7 +297,7 @@ func TestStorage_ErasesProtectedContentOnlyWithPassword(t *testing.T) {
 		put("new", 507)
 		browser.Get("/storage").WantStatus(200).WantHTML(`href="/removed/anna/hidden"`, `href="/removed/anna/versions"`)
 
-		confirm("/removed/anna/hidden").WantStatus(422).WantText("@need.password")
+		confirm("/removed/anna/hidden").WantStatus(422).WantText("@required.password")
 		confirm("/removed/anna/hidden", "password", "wrong").WantStatus(422)
 		confirm("/removed/anna/hidden", "passkey", "yes").WantStatus(422)
 		confirm("/removed/anna/versions").WantStatus(200).WantText("@retained.done.older")
@@ -314,10 +314,10 @@ func TestStorage_ErasesProtectedContentOnlyWithPassword(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		nodes := regexp.MustCompile(`type="checkbox" name="node" value="(\w+)"`).FindAllStringSubmatch(browser.Get("/removed/anna?pick").Body, -1)
-		browser.PostForm("/removed/anna/restore", "node", nodes[0][1], "node", nodes[1][1]).WantStatus(200).WantText("@several.undone|n=2", "edited")
-		browser.Get("/removed/anna/selected").WantStatus(200).WantText("@several.none")
+		browser.PostForm("/removed/anna/restore", "node", nodes[0][1], "node", nodes[1][1]).WantStatus(200).WantText("@selection.undone|n=2", "edited")
+		browser.Get("/removed/anna/selected").WantStatus(200).WantText("@selection.none")
 		e.send("DELETE", "/dav/anna/new", nil).WantStatus(204)
-		confirm("/removed/anna/selected?node="+nodes[1][1]+"&node="+nodes[2][1]).WantStatus(200).WantText("@forgood.hidden|n=2", "@removed.hidden|n=2").WantNo("@removed.empty")
+		confirm("/removed/anna/selected?node="+nodes[1][1]+"&node="+nodes[2][1]).WantStatus(200).WantText("@delete-permanently.hidden|n=2", "@removed.hidden|n=2").WantNo("@removed.empty")
 		put("last", 507)
 		e.send("GET", "/dav/anna/newer", nil).WantStatus(200)
 	})

@@ -89,24 +89,24 @@ func TestQuota_KeeperLimitsSpaceGivenToOthers(t *testing.T) {
 			w.T.Fatal(err)
 		}
 		time.Sleep(3 * time.Second)
-		oak.LoggedInBrowser("carl").Get("/").WantStatus(http.StatusOK).WantHTML("@deed.room", "@room.given.unconfirmed")
+		oak.LoggedInBrowser("carl").Get("/").WantStatus(http.StatusOK).WantHTML("@action-card.room", "@quota.given.unconfirmed")
 		carl, form := hill.LoggedInBrowser("carl"), strings.Fields("given 0.001 hold ada hold bert hold zoe upload 50")
-		carl.PostForm("/box", form...).WantStatus(http.StatusOK).WantHTML("@room.confirm")
+		carl.PostForm("/box", form...).WantStatus(http.StatusOK).WantHTML("@quota.confirm")
 		addPhotos(oak, "zoe", 3, 4)
 		mustStorePhotos(w.T, hill, 4)
 
-		carl.PostForm("/box", append(form, "confirm", "yes")...).WantStatus(http.StatusOK).WantHTML("@room.given.over")
+		carl.PostForm("/box", append(form, "confirm", "yes")...).WantStatus(http.StatusOK).WantHTML("@quota.given.over")
 		addPhotos(hill, "zoe", 4, 5)
 		addPhotos(hill, "carl", 5, 6)
 		mustStorePhotos(w.T, hill, 5)
 		zoe := oak.LoggedInBrowser("zoe")
-		zoe.Get("/circle").WantStatus(http.StatusOK).WantHTML("@calm.no-room.one|houses=Hill Top", "Ask the keepers at Hill Top to share more storage")
+		zoe.Get("/circle").WantStatus(http.StatusOK).WantHTML("@summary.no-room.one|houses=Hill Top", "Ask the keepers at Hill Top to share more storage")
 
 		w.StartBox("quay", "Quay", w.Net.AddMachine()).Join(oak, "dora")
 		w.WaitUntil("only carl's photo is left", 5*time.Minute, func() bool { return storedChunkBytes(hill) == photoBytes })
 		time.Sleep(20 * time.Second)
 		circle := zoe.Get("/circle")
-		if circle.WantStatus(http.StatusOK).WantHTML("(Mill Lane, Oak Street and Quay)"); pagetest.Contains(circle.Body, "@calm.no-room.one~no space") || pagetest.Contains(circle.Body, "@bring.room~enough space") || pagetest.Contains(circle.Body, "@space.late.full") {
+		if circle.WantStatus(http.StatusOK).WantHTML("(Mill Lane, Oak Street and Quay)"); pagetest.Contains(circle.Body, "@summary.no-room.one~no space") || pagetest.Contains(circle.Body, "@import.room~enough space") || pagetest.Contains(circle.Body, "@space.late.full") {
 			w.T.Error(circle.Body)
 		}
 	})
@@ -118,8 +118,8 @@ func TestQuota_ReservesDiskSpaceForKeeper(t *testing.T) {
 		oak, mill := boxes[0], boxes[1]
 		addPhotos(oak, "zoe", 0, 21)
 		mustStorePhotos(w.T, mill, 20)
-		mill.LoggedInBrowser("zoe").Get("/").WantStatus(http.StatusOK).WantHTML("@calm.no-room.one|houses=Mill Lane")
-		requestAsZoe(mill, "PUT", "/dav/zoe/more", appliancetest.RandomBytes(30, photoBytes)).WantStatus(http.StatusInsufficientStorage).WantHTML("@trouble.full-for-others.what")
+		mill.LoggedInBrowser("zoe").Get("/").WantStatus(http.StatusOK).WantHTML("@summary.no-room.one|houses=Mill Lane")
+		requestAsZoe(mill, "PUT", "/dav/zoe/more", appliancetest.RandomBytes(30, photoBytes)).WantStatus(http.StatusInsufficientStorage).WantHTML("@problem.full-for-others.what")
 		for i, box := range boxes {
 			if a := box.MustWrite("bert", "/"+box.Name, appliancetest.RandomBytes(byte(40+i), photoBytes)); a.DurableCopyCount != 2 {
 				w.T.Errorf("the keeper's file at %s is kept in %d houses", box.Name, a.DurableCopyCount)
@@ -133,12 +133,12 @@ func TestQuota_RefusalNamesKeeperLimit(t *testing.T) {
 	withQuotaEnv(t, 2, func(w *appliancetest.Env, boxes []*appliancetest.Box) {
 		for _, b := range boxes {
 			saved := b.LoggedInBrowser(b.KeeperLogin).PostForm("/box", strings.Fields("given 0.001 hold ada hold bert hold zoe")...)
-			if saved.WantStatus(http.StatusOK).WantHTML("@room.given.uncounted|given=1.0 MB"); strings.Contains(saved.Body, " 0 bytes") || strings.Contains(saved.Body, ">0 bytes") {
+			if saved.WantStatus(http.StatusOK).WantHTML("@quota.given.uncounted|given=1.0 MB"); strings.Contains(saved.Body, " 0 bytes") || strings.Contains(saved.Body, ">0 bytes") {
 				w.T.Errorf("what is not counted is told as nothing: %s", saved.Body)
 			}
 		}
 		time.Sleep(3 * time.Second)
-		requestAsZoe(boxes[0], "PUT", "/dav/zoe/more", appliancetest.RandomBytes(1, 4*photoBytes)).WantStatus(http.StatusInsufficientStorage).WantHTML("@trouble.not-given.what")
+		requestAsZoe(boxes[0], "PUT", "/dav/zoe/more", appliancetest.RandomBytes(1, 4*photoBytes)).WantStatus(http.StatusInsufficientStorage).WantHTML("@problem.not-given.what")
 	})
 }
 
@@ -152,7 +152,7 @@ func TestQuota_EveryFrontendReportsExceededUserQuota(t *testing.T) {
 		bert.PostForm("/box/room", field, "much").WantStatus(http.StatusUnprocessableEntity).WantHTML("Enter a number")
 		bert.PostForm("/box/room", field, "0,0008").WantStatus(http.StatusOK).WantHTML("(500 kB used)")
 		time.Sleep(3 * time.Second)
-		zoe.Get("/circle").WantStatus(http.StatusOK).WantHTML("@room.takes.of|takes=500 kB|may=800 kB")
+		zoe.Get("/circle").WantStatus(http.StatusOK).WantHTML("@quota.takes.of|takes=500 kB|may=800 kB")
 		const quota = `<propfind xmlns="DAV:"><prop><quota-available-bytes/></prop></propfind>`
 		requestAsZoe(oak, "PROPFIND", "/dav/zoe/", []byte(quota)).WantStatus(http.StatusMultiStatus).WantHTML(">300000<")
 		for _, response := range []pagetest.Response{

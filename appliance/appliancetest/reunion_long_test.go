@@ -81,7 +81,7 @@ func TestMerge_ReunionKeepsChangesOfBothSides(t *testing.T) {
 		adas, berts := create(oak, "backup"), create(mill, "backup")
 
 		invite := oak.CreateTicket()
-		mill.LoggedInBrowser("bert").PostForm("/circle/join", "ticket", invite).WantText("@marry.bucket|was=backup|now=backup2", "@marry.twins.access")
+		mill.LoggedInBrowser("bert").PostForm("/circle/join", "ticket", invite).WantText("@merge.bucket|was=backup|now=backup2", "@merge.twins.access")
 		mergestest.RequestMerge(w, mill, oak, invite, "yes")
 		mergestest.RestartIntoMergedCircle(w, mill, oak)
 		buckets := bucket.New(oak.RaftNode())
@@ -100,7 +100,7 @@ func TestMerge_ReunionKeepsChangesOfBothSides(t *testing.T) {
 		w.WaitUntil("the objects are merged", 2*time.Minute, func() bool {
 			return etag(laptop, "okey") == "after" && etag(database, "okey") == "after" && etag(database, catalog.LeaseName) == ""
 		})
-		oak.LoggedInBrowser("zoe").WaitForText("/circle/log", "@diary.merge-conflict|names=“zoe/hens.jpg”")
+		oak.LoggedInBrowser("zoe").WaitForText("/circle/log", "@eventlog.merge-conflict|names=“zoe/hens.jpg”")
 		oak.LoggedInBrowser("zoe").Get("/").WantText("@conflicts.head")
 		files, err := oak.OpenUserSpace(ctx, "zoe")
 		testkit.Must(t, err)
@@ -121,7 +121,7 @@ func TestMerge_ReunionKeepsChangesOfBothSides(t *testing.T) {
 func TestMerge_ReunionBelowLevel4PromisesNoDeletions(t *testing.T) {
 	tr := i18n.English()
 	_, lines := circlemerge.ApplicantCircle{Preview: circlestate.MergePreview{CommonSpaceCount: 1}}.Describe(tr)
-	if !slices.Contains(lines, tr.Translate("marry.twins.outdated")) || slices.Contains(lines, tr.Translate("marry.twins.access")) {
+	if !slices.Contains(lines, tr.Translate("merge.twins.outdated")) || slices.Contains(lines, tr.Translate("merge.twins.access")) {
 		t.Errorf("the request says %q", lines)
 	}
 }

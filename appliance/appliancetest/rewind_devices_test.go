@@ -290,7 +290,7 @@ func TestRewind_NoticeNamesOnlyWhatTheMemberCanOpen(t *testing.T) {
 		member.WaitForText("/", "Recipes/cake.txt").WantNo("evidence")
 		s.browser.Get("/rewind/" + trip.SpaceName + mark).Submit("@rewind.title").WantText("@rewind.done")
 		for _, page := range []string{"/", "/circle/log"} {
-			member.WaitForText(page, "@diary.rewound.unnamed").WantNo("evidence", "plan.txt")
+			member.WaitForText(page, "@eventlog.rewound.unnamed").WantNo("evidence", "plan.txt")
 		}
 	})
 }

@@ -205,6 +205,6 @@ func (v EncryptableCircle) RestartOakBehindNewRouter() *Browser {
 	v.Oak.ReplaceRouter()
 	v.Oak.Start()
 	visitor := v.Oak.NewBrowser()
-	visitor.WaitForText("/", "@stuck.locked.what.approval")
+	visitor.WaitForText("/", "@degraded.locked.what.approval")
 	return visitor
 }

@@ -147,8 +147,8 @@ func TestSharing_OutlastsMergeSplitReunionAndRestore(t *testing.T) {
 
 		bert := oak.LoggedInBrowser("bert")
 		bert.PostWithPassword("/circle/part", "bert", "box", string(oak.ID()), "anyway", "yes")
-		bert.WaitForText("/box/out", "@out.own")
-		bert.PostWithPassword("/box/out/own", "bert", "circle", "Geese").WantText("@own.done|circle=Geese")
+		bert.WaitForText("/box/out", "@left-circle.own")
+		bert.PostWithPassword("/box/out/own", "bert", "circle", "Geese").WantText("@own-circle.done|circle=Geese")
 		s.want(mill, "in the circle that stays", true)
 		s.want(oak, "in the circle that has left", false)
 

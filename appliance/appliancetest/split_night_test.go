@@ -34,7 +34,7 @@ func TestSplit_RemovesOneOfTwoHouses(t *testing.T) {
 		mill.WaitForFile("bela", "/only.txt", []byte("at oak"), time.Minute)
 
 		bela.WaitForText("/box/out", "Confirmed by The person anna")
-		pagetest.WantNo(v.T, bela.PostWithPassword("/box/out/anew", "bela", "box-name", "mill").WantText("Nothing was changed", "@out.anew.name|box=oak").Text(), "@brief.only", "@out.anew.alone")
+		pagetest.WantNo(v.T, bela.PostWithPassword("/box/out/anew", "bela", "box-name", "mill").WantText("Nothing was changed", "@left-circle.anew.name|box=oak").Text(), "@takeover-summary.only", "@left-circle.anew.alone")
 		bela.PostWithPassword("/box/out/anew", "bela", "box-name", "oak").WantText("The box is being reset.")
 		oak.Stop()
 		oak.Start()
@@ -90,7 +90,7 @@ func TestSplit_RemovedHousesFormNewCircle(t *testing.T) {
 		time.Sleep(time.Minute)
 		annaAtAsh := ash.LoggedInBrowser("anna")
 		for _, response := range []pagetest.Response{annaAtAsh.Get("/").WantText("Your files are at Mill Lane and Oak Lane, not on this side."), dora.Get("/circle")} {
-			pagetest.WantNo(v.T, response.Text(), "@fault.no-copy.lost.refused", "@calm.lost.perhaps", "@calm.nowhere", "@calm.lost", "@calm.lost.some", "@diary.files-given-up.lost~can’t be recovered", "@diary.files-lost.lost")
+			pagetest.WantNo(v.T, response.Text(), "@fault.no-copy.lost.refused", "@summary.lost.perhaps", "@summary.nowhere", "@summary.lost", "@summary.lost.some", "@eventlog.files-given-up.lost~can’t be recovered", "@eventlog.files-lost.lost")
 		}
 		if r, err := ash.Core().Status.Report(v.T.Context()); err != nil || r.SafetyVerdict != status.VerdictSafe {
 			v.T.Errorf("the new circle says %q, %v", r.SummaryText, err)

@@ -58,22 +58,22 @@ func TestStolen_RemovedKeeperKeepsBoxAndFiles(t *testing.T) {
 		mill, oak, elm := boxes[0], boxes[1], boxes[2]
 		elm.MustWrite("cleo", "/hen.txt", []byte("hers"))
 		anna := mill.LoggedInBrowser("anna")
-		text := anna.Get("/circle/gone?box=elm").WantText("@part.stolen.warning").Text()
-		if i := strings.Index(text, i18n.English().Translate("part.offer")); i < 0 || i > strings.Index(text, i18n.English().Translate("gone.fate.stolen")) {
+		text := anna.Get("/circle/gone?box=elm").WantText("@split.stolen.warning").Text()
+		if i := strings.Index(text, i18n.English().Translate("split.offer")); i < 0 || i > strings.Index(text, i18n.English().Translate("gone.fate.stolen")) {
 			v.T.Errorf("stolen is offered first: %s", text)
 		}
 		anna.PostWithPassword("/circle/gone", "anna", "box", "elm", "fate", "stolen", "confirm", "Elm Lane").WantText("1 more keeper needs to confirm")
 		time.Sleep(time.Second)
 		bela := oak.LoggedInBrowser("bela")
-		bela.Get("/circle/gone?box=elm").WantText("@brief.here.stolen")
+		bela.Get("/circle/gone?box=elm").WantText("@takeover-summary.here.stolen")
 		bela.PostWithPassword("/circle/gone", "bela", "box", "elm", "fate", "stolen", "confirm", "Elm Lane").WantText("@gone.done.stolen")
 
 		time.Sleep(10 * time.Second)
 		elm.Crash()
 		elm.Start()
 		cleo := elm.LoggedInBrowser("cleo")
-		cleo.Get("/").WantText("@out.head.stolen", "is only stored in this house")
-		cleo.Get("/circle").WantText("The person anna and The person bela", "Download: Your files", "@out.own", "@out.anew.text")
+		cleo.Get("/").WantText("@left-circle.head.stolen", "is only stored in this house")
+		cleo.Get("/circle").WantText("The person anna and The person bela", "Download: Your files", "@left-circle.own", "@left-circle.anew.text")
 		checkZipEntry(v, cleo.Get("/zip/cleo/"), "hen.txt", "hers")
 		basic := "Basic " + base64.StdEncoding.EncodeToString([]byte("cleo:"+appliancetest.PasswordFor("cleo")))
 		if got := elm.NewBrowser().Do(http.MethodGet, "/dav/cleo/hen.txt", nil, "Authorization", basic); got.Body != "hers" {
@@ -93,10 +93,10 @@ func TestStolen_RemovedKeeperKeepsBoxAndFiles(t *testing.T) {
 			v.T.Errorf("the keeper of a removed box may change the circle's name: %v", err)
 		}
 		robin := elm.LoggedInBrowser("robin")
-		robin.Get("/box/out").WantText("@out.keeper")
+		robin.Get("/box/out").WantText("@left-circle.keeper")
 		robin.PostWithPassword("/box/out/own", "robin", "circle", "Mine")
 		cleo.PostForm("/box/out/own", "circle", "Elms", "password", "a thief's guess").WantText("Wrong password")
-		cleo.PostWithPassword("/box/out/own", "cleo", "circle", "Elms").WantText("@own.done|circle=Elms")
+		cleo.PostWithPassword("/box/out/own", "cleo", "circle", "Elms").WantText("@own-circle.done|circle=Elms")
 		checkDurableWrite(v, elm, "/alone.txt", 1)
 		elm.MustHaveFile("cleo", "/hen.txt", []byte("hers"))
 		elm.AddAccount("dora")

@@ -20,21 +20,21 @@ func TestPair_StatusIsCalmFromApprovalToReplacement(t *testing.T) {
 			"person", "Bert", "login", "bert", "password", appliancetest.PasswordFor("bert"))
 		ada.WaitForText("/invite/box", "@waiting.yes")
 		time.Sleep(5 * time.Minute) // an outage would be dated from the start of the inviter's box
-		outage := []string{"@calm.away", "@calm.now", "@fault.alone.lost.pair", "@fault.nobody-outside.what", "@circle.gone"}
+		outage := []string{"@summary.away", "@summary.now", "@fault.alone.lost.pair", "@fault.nobody-outside.what", "@circle.gone"}
 		ada.PostWithPassword("/invite/box/answer", "ada", "which", string(mill.ID()), "say", "yes").WantText("@answer.yes").WantNo(outage...)
 		for range 30 {
 			ada.Get("/circle").WantNo(outage...)
 			time.Sleep(100 * time.Millisecond)
 		}
 		time.Sleep(15 * time.Minute)
-		ada.Get("/circle").WantText("@calm.safe|n=2", "@fault.too-few-houses.what").WantNo(outage...)
+		ada.Get("/circle").WantText("@summary.safe|n=2", "@fault.too-few-houses.what").WantNo(outage...)
 
 		mill.Destroy()
 		for range 10 {
 			time.Sleep(70 * time.Second)
 			ada.Get("/circle").WantText("Mill Lane is offline. Backed‑up files are still stored here.", "@fault.alone.lost.pair").WantNo("UPnP", "@fault.nobody-outside.what")
 		}
-		ada.Get("/circle/takeover").WantText("@brief.pair", "@brief.pair.gap|house=Mill Lane").WantNo("@brief.gap")
+		ada.Get("/circle/takeover").WantText("@takeover-summary.pair", "@takeover-summary.pair.gap|house=Mill Lane").WantNo("@takeover-summary.gap")
 		must(v.T, oak.Circle().TakeOver(v.T.Context(), []string{"Mill Lane"}, "ada", appliancetest.PasswordFor("ada")))
 		ada.WaitForText("/circle", "@fault.last-writes-unknown.lost")
 

@@ -25,7 +25,7 @@ func TestStrandedWrites_AreShownUntilTheOwnerDismissesThem(t *testing.T) {
 		}
 		oak.MustWrite("zoe", "/video.bin", video)
 		time.Sleep(20 * time.Second)
-		oak.LoggedInBrowser("zoe").Get("/circle").WantText("@backlog.full|houses=Mill Lane", "@calm.last.some", "@go.disk.ask").WantNo(`href="/box/disk"`)
+		oak.LoggedInBrowser("zoe").Get("/circle").WantText("@backlog.full|houses=Mill Lane", "@summary.last.some", "@go.disk.ask").WantNo(`href="/box/disk"`)
 		oak.LoggedInBrowser("zoe").Get("/storage").WantText("@storage.backup.waiting", "The other houses")
 
 		oak.Destroy()

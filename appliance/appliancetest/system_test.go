@@ -42,7 +42,7 @@ func TestPower_KeeperSeesConsequencesAndConfirms(t *testing.T) {
 		ben.Get("/box").WantNo("/box/shutdown")
 		ben.PostForm("/box/shutdown", "password", appliancetest.PasswordFor("ben")).WantStatus(http.StatusOK).WantHTML("@power.unsupported")
 		ben.Get("/box/restart").WantStatus(http.StatusOK).WantHTML("@power.restart.program")
-		anna.PostForm("/box/shutdown").WantStatus(http.StatusUnprocessableEntity).WantHTML("@need.password")
+		anna.PostForm("/box/shutdown").WantStatus(http.StatusUnprocessableEntity).WantHTML("@required.password")
 		anna.PostForm("/box/shutdown", "password", "wrong").WantStatus(http.StatusUnprocessableEntity).WantHTML(`id="e-password"`)
 		onTrial.Store(true)
 		anna.PostForm("/box/restart").WantStatus(http.StatusOK).WantHTML("@power.on-trial")

@@ -23,7 +23,7 @@ func TestTypedAddress_PairsAndReconnects(t *testing.T) {
 			return b.PostForm("/circle/addresses", "box", string(oak.ID()), "address-"+string(oak.ID()), text)
 		}
 		ada := oak.LoggedInBrowser("ada")
-		enter(ada, `"><b>oak`).WantStatus(http.StatusUnprocessableEntity).WantHTML("@said.bad-host", "&gt;&lt;b&gt;oak")
+		enter(ada, `"><b>oak`).WantStatus(http.StatusUnprocessableEntity).WantHTML("@refusal.bad-host", "&gt;&lt;b&gt;oak")
 		enter(ada, "oak.example.org").WantStatus(http.StatusOK).WantHTML("@address.saved.unknown")
 		w.Net.SetHostAddrs("oak.example.org", router.ForwardPort(oak.Machine).Addr())
 		enter(ada, " https://Oak.example.org/ ").WantStatus(http.StatusOK).WantHTML("@address.saved|address=oak.example.org:4717|box=oak")

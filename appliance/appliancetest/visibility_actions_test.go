@@ -155,7 +155,7 @@ func (s *visibilityStory) addOthersPhoto(login string, photo, to *modelItem) *mo
 func (s *visibilityStory) withdraw(it *modelItem) {
 	s.logf("%s withdraws %s", it.author, it)
 	id := strings.TrimPrefix(it.parent.spaceName, "album.")
-	s.browserOf(it.author).PostForm("/albums/yours", "album", id, "pick", it.node.String()).WantText("@yours.removed")
+	s.browserOf(it.author).PostForm("/albums/yours", "album", id, "pick", it.node.String()).WantText("@your-photos.removed")
 	it.isWithdrawn = true
 	it.deletedBy = it.author
 }
@@ -317,7 +317,7 @@ func (s *visibilityStory) submitMove(login string, it, fromTop, folder, toTop *m
 	if first.HasText("@audience.ask.move.one") {
 		last = first.Submit("@files.move")
 	}
-	last.WantText("@several.moved.one")
+	last.WantText("@selection.moved.one")
 	return first
 }
 

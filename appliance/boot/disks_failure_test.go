@@ -45,7 +45,7 @@ func assertDiskFailure(t *testing.T, dir, webAddr string, code degraded.Code) (p
 		must(t, err)
 		body, _ := io.ReadAll(resp.Body)
 		resp.Body.Close()
-		if page = string(body); resp.StatusCode != http.StatusServiceUnavailable || pagetest.Contains(page, "@stuck.anew.line~reset") || pagetest.Contains(page, "@fault.house-silent.what~may be lost") {
+		if page = string(body); resp.StatusCode != http.StatusServiceUnavailable || pagetest.Contains(page, "@degraded.anew.line~reset") || pagetest.Contains(page, "@fault.house-silent.what~may be lost") {
 			t.Errorf("GET %s: %d %s", path, resp.StatusCode, page)
 		}
 	}

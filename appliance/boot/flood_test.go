@@ -71,7 +71,7 @@ func TestEventLog_RecordsRelayFloodOnce(t *testing.T) {
 		t.Error(err)
 	}
 	lines, err := b.core.Status.EventLog(nil, 10)
-	events := slices.DeleteFunc(lines, func(l eventlog.Line) bool { return !pagetest.Contains(l.Description, "@diary.relay-flood") })
+	events := slices.DeleteFunc(lines, func(l eventlog.Line) bool { return !pagetest.Contains(l.Description, "@eventlog.relay-flood") })
 	if err != nil || len(events) != 1 {
 		t.Errorf("the diary says so %d times: %+v, %v", len(events), events, err)
 	}

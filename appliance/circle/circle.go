@@ -46,13 +46,13 @@ var (
 	ErrNoCircle        = i18n.Conflict("no-circle", "error.no-circle")
 	ErrAlreadyInCircle = i18n.Conflict("in-circle", "error.in-circle")
 	ErrAccountNotFound = i18n.InField("login", i18n.Conflict("no-account", "error.no-account"))
-	ErrBoxNotFound     = i18n.Conflict("no-box", "said.no-box")
-	ErrHouseNotFound   = i18n.Conflict("no-house", "said.no-house")
-	ErrNotKeeper       = i18n.Conflict("not-keeper", "said.not-keeper")
-	ErrOwnHouse        = i18n.Conflict("own-house", "said.own-house")
+	ErrBoxNotFound     = i18n.Conflict("no-box", "refusal.no-box")
+	ErrHouseNotFound   = i18n.Conflict("no-house", "refusal.no-house")
+	ErrNotKeeper       = i18n.Conflict("not-keeper", "refusal.not-keeper")
+	ErrOwnHouse        = i18n.Conflict("own-house", "refusal.own-house")
 
 	// ErrNoQuorum means that too few houses are online to commit a command. Nothing was proposed.
-	ErrNoQuorum = i18n.Conflict("needs-house", "said.needs-house")
+	ErrNoQuorum = i18n.Conflict("needs-house", "refusal.needs-house")
 )
 
 // RefusedError means that the circle state rejected a command. Code gives the reason.
@@ -63,9 +63,9 @@ func (e *RefusedError) Error() string { return "the circle refused: " + string(e
 
 // Unwrap returns the message for the user.
 func (e *RefusedError) Unwrap() error {
-	message := &i18n.Error{Key: "said.refused." + string(e.Code), StableCode: string(e.Code), Status: http.StatusConflict}
+	message := &i18n.Error{Key: "refusal.refused." + string(e.Code), StableCode: string(e.Code), Status: http.StatusConflict}
 	if !i18n.English().HasMessage(message.Key) {
-		message.Key = "said.refused.other"
+		message.Key = "refusal.refused.other"
 	}
 	if e.Code == circlestate.NameTaken {
 		message.Field = "login"

@@ -10,7 +10,7 @@ import (
 
 // ErrExcluded means that this box has split off from its circle or was declared stolen, so it
 // cannot change the circle state.
-var ErrExcluded = i18n.Conflict("out", "said.out")
+var ErrExcluded = i18n.Conflict("out", "refusal.out")
 
 // LatestRoster returns the circle's membership list, including changes that other boxes have
 // reported but Raft has not delivered, or nil if this box is not in a circle. A box that was

@@ -23,7 +23,7 @@ import (
 
 // ErrNotUnclaimedGift means that this box is not a gift (a box that a keeper has prepared for a
 // friend), or that the friend has already become its keeper.
-var ErrNotUnclaimedGift = i18n.Conflict("no-gift", "said.no-gift")
+var ErrNotUnclaimedGift = i18n.Conflict("no-gift", "refusal.no-gift")
 
 // GiftOptions describes a box that is prepared for a recipient who only has to plug it in.
 type GiftOptions struct {

@@ -15,12 +15,12 @@ import (
 // Errors of [Circle.Inherit].
 var (
 	// ErrNotLoneSurvivor means that the user has not named all other houses as lost.
-	ErrNotLoneSurvivor = i18n.Conflict("not-alone", "said.not-alone")
+	ErrNotLoneSurvivor = i18n.Conflict("not-alone", "refusal.not-alone")
 	// ErrOnlyBox means that the circle has no other box, so an ordinary password reset works.
-	ErrOnlyBox = i18n.Conflict("only-box", "said.only-box")
+	ErrOnlyBox = i18n.Conflict("only-box", "refusal.only-box")
 	// ErrReleaseUnconfirmed means that this box may still go back to a release that could not read
 	// the result.
-	ErrReleaseUnconfirmed = i18n.Conflict("on-trial", "said.on-trial")
+	ErrReleaseUnconfirmed = i18n.Conflict("on-trial", "refusal.on-trial")
 )
 
 // IsCutOff reports whether this box is a member that cannot reach a majority of its circle.

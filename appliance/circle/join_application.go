@@ -52,7 +52,7 @@ func (e *JoinError) Unwrap() error {
 	if e.Reason == ReasonHouseExists || e.Reason == ReasonNoSuchHouse {
 		field = "house"
 	}
-	return i18n.InField(field, i18n.Conflict(e.Reason, "said.join."+e.Reason, "name", e.HouseOrLoginName, "houses", houses))
+	return i18n.InField(field, i18n.Conflict(e.Reason, "refusal.join."+e.Reason, "name", e.HouseOrLoginName, "houses", houses))
 }
 
 // circleInfoForJoiner describes the circle to a joining box that has proved that it holds a ticket.

@@ -13,7 +13,7 @@ import (
 )
 
 // ErrPartialRename means that the house was renamed but the box was not.
-var ErrPartialRename = i18n.Conflict("half-named", "said.half-named")
+var ErrPartialRename = i18n.Conflict("half-named", "refusal.half-named")
 
 // RenameBoxAndHouse renames this box and its house. An empty name keeps the current one. The account by must
 // be the keeper of this box.

@@ -16,9 +16,9 @@ import (
 // Errors that prevent a box from retiring, that is, from leaving its circle voluntarily.
 var (
 	// ErrUnreplicatedChanges means that this box has changes that no other house has.
-	ErrUnreplicatedChanges = i18n.Conflict("holds-alone", "said.holds-alone")
+	ErrUnreplicatedChanges = i18n.Conflict("holds-alone", "refusal.holds-alone")
 	// ErrNoBoxForReplica means that no other box can take over the replica of a space.
-	ErrNoBoxForReplica = i18n.Conflict("nobody-takes", "said.nobody-takes")
+	ErrNoBoxForReplica = i18n.Conflict("nobody-takes", "refusal.nobody-takes")
 )
 
 // RetireProgress reports what a retiring box still has to hand over.

@@ -21,7 +21,7 @@ const (
 const gigabyte = userinput.Gigabyte
 
 // ErrInvalidKeeperShare means that a keeper's share is not a percentage within the allowed range.
-var ErrInvalidKeeperShare = i18n.Conflict("bad-reserve", "said.bad-reserve")
+var ErrInvalidKeeperShare = i18n.Conflict("bad-reserve", "refusal.bad-reserve")
 
 // Storage stores the keeper's share of this box's disk, and knows how much the circle stores.
 // [*raftnode.Node] implements it.
@@ -115,9 +115,9 @@ func shopDiskSize(backupBytes int64, keeperShare int) int64 {
 
 // Describe returns the advice as a sentence.
 func (a DiskAdvice) Describe(tr *i18n.Translator) string {
-	key := "room.disk"
+	key := "quota.disk"
 	if a.BackupBytes < gigabyte {
-		key = "room.disk.small"
+		key = "quota.disk.small"
 	}
 	return tr.Translate(key, "disk", a.FormatDisk(), "backups", tr.FormatBytes(a.BackupBytes))
 }

@@ -114,23 +114,23 @@ func (s EligibleSigners) Describe(w *i18n.Translator, to ident.AccountID, remain
 	var sentences []string
 	switch {
 	case !isEntitled:
-		sentences = append(sentences, w.Translate("signs.others", "n", remaining))
+		sentences = append(sentences, w.Translate("signatures.others", "n", remaining))
 	case me.HasSigned:
-		sentences = append(sentences, w.Translate("signs.signed", "n", remaining))
+		sentences = append(sentences, w.Translate("signatures.signed", "n", remaining))
 	case !me.HasKeeperKey:
-		sentences = append(sentences, w.Translate("signs.not-you", "n", remaining))
+		sentences = append(sentences, w.Translate("signatures.not-you", "n", remaining))
 	default:
 		sentences = append(sentences, w.Translate("gone.signs", "n", remaining))
 	}
 	if len(can) > 0 && (!me.HasKeeperKey || me.HasSigned || len(cannot) > 0) {
-		sentences = append(sentences, w.Translate("signs.can", "names", w.JoinList(can)))
+		sentences = append(sentences, w.Translate("signatures.can", "names", w.JoinList(can)))
 	}
 	switch {
 	case len(can) >= remaining:
 	case s.IsFormatLevelOne:
-		sentences = append(sentences, w.Translate("signs.old", "names", w.JoinList(cannot)))
+		sentences = append(sentences, w.Translate("signatures.old", "names", w.JoinList(cannot)))
 	case me.HasKeeperKey || !isEntitled:
-		sentences = append(sentences, w.Translate("signs.call", "names", w.JoinList(cannot)))
+		sentences = append(sentences, w.Translate("signatures.call", "names", w.JoinList(cannot)))
 	}
 	return strings.Join(sentences, " ")
 }

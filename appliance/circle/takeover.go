@@ -116,8 +116,8 @@ func (c *Circle) takeoverBlockedError(e *raftnode.TakeoverBlockedError) error {
 		b, _ := v.Roster().Box(e.Box)
 		h, _ := v.Roster().House(b.House)
 		if e.IsAhead {
-			return i18n.Conflict("other-box-first", "said.other-box-first", "box", b.Name, "house", h.Name)
+			return i18n.Conflict("other-box-first", "refusal.other-box-first", "box", b.Name, "house", h.Name)
 		}
-		return i18n.Conflict("other-box-away", "said.other-box-away", "box", b.Name, "house", h.Name)
+		return i18n.Conflict("other-box-away", "refusal.other-box-away", "box", b.Name, "house", h.Name)
 	})
 }

@@ -14,7 +14,7 @@ var (
 	pluralSuffixPattern = regexp.MustCompile(`\.(zero|one|two|few|many)$`)
 	// dataKeyPattern matches the keys of search words, pairing pictures and a file name, which
 	// must stay the same across releases.
-	dataKeyPattern     = regexp.MustCompile(`^(photos\.words|pictures)\.|^stuck\.anew\.file$`)
+	dataKeyPattern     = regexp.MustCompile(`^(photos\.words|pictures)\.|^degraded\.anew\.file$`)
 	bannedWordsPattern = regexp.MustCompile(`(?m)^# Never: (.+)$`)
 )
 

@@ -13,7 +13,7 @@ func TestMessages_NameAlternativeToWaitingForHouse(t *testing.T) {
 		`(is offline|connected to the others|houses are online)\b.*try again|try again.*houses are online`)
 	alternative := regexp.MustCompile(`(?i)report.* as lost|continue without|, or (save|open|import) `)
 	exceptions := map[string]string{
-		"survivor.waits":   "a link to the takeover follows it",
+		"last-box.waits":   "a link to the takeover follows it",
 		"gone.text":        "it is on the page that reports a box as lost",
 		"circle.lost.text": "it is on the page that reports a box as lost",
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 // dynamicKeyPrefixes lists the prefixes of the message keys that callers build at run time.
-var dynamicKeyPrefixes = []string{"devices.problem.", "program.state.", "program.problem.", "program.preset.", "fault.", "audit.", "backup.state.", "backup.title.", "backup.error.", "backlog.", "way.", "diary.", "domain.", "hosts.is.", "count.", "number.", "weekday.", "month.", "said.invite.", "said.join.", "said.refused.", "said.drill-refused.", "trouble.", "start.", "stuck.", "card.wrong.", "disk.wrong.", "disk.job.", "system.", "wifi.trouble.", "wifi.wrong.", "install.", "bake.", "update.said.", "need.", "field.", "hint.", "code.", "pictures.", "marry.no.", "review.item.", "review.revoke.", "theft.own.", "credential.", "selftest.part.", "selftest.verdict.", "lock.state.", "lock.waits.", "lock.mode.", "lock.request."}
+var dynamicKeyPrefixes = []string{"devices.problem.", "program.state.", "program.problem.", "program.preset.", "fault.", "audit.", "backup.state.", "backup.title.", "backup.error.", "backlog.", "connectivity.", "eventlog.", "domain.", "site-domain.is.", "count.", "number.", "weekday.", "month.", "refusal.invite.", "refusal.join.", "refusal.refused.", "refusal.drill-refused.", "problem.", "start.", "degraded.", "card.wrong.", "disk.wrong.", "disk.job.", "system.", "wifi.trouble.", "wifi.wrong.", "install.", "write-card.", "update.said.", "required.", "field.", "hint.", "code.", "pictures.", "merge.no.", "review.item.", "review.revoke.", "theft.own.", "credential.", "selftest.part.", "selftest.verdict.", "lock.state.", "lock.waits.", "lock.mode.", "lock.request."}
 
 // TestMessages_MatchUsage checks that every key that the code requests has a message, and that
 // every message is used.

@@ -133,7 +133,7 @@ func (i *photoImporter) run(ctx context.Context, args []string) error {
 	}
 	cfg := importer.Config{Source: sourcefs.LocalDir("/"), SourcePaths: paths, IsSourcePresent: sourcesPresentFunc(paths), DestinationStore: i.photoStore, CannotHide: !destination.CanHide}
 	cfg.OnProgress = i.throttledProgress(func(t importer.Stats, _ time.Duration) string {
-		return importer.TranslateCount(i.translator, "bring.looked", t.ScannedCount)
+		return importer.TranslateCount(i.translator, "import.looked", t.ScannedCount)
 	})
 	plan, err := importer.Scan(ctx, cfg)
 	if err != nil {
@@ -209,7 +209,7 @@ func (i *photoImporter) explainError(err error, t importer.Stats) error {
 	case errors.Is(err, importer.ErrSourceGone):
 		return &api.Error{Code: "import", Message: "The source is no longer available. Files already imported are kept. Reconnect the disk." + again}
 	case errors.Is(err, importer.ErrTooManyPhotos):
-		return &api.Error{Code: "import", Message: importer.TranslateCount(i.translator, "bring.too-many", importer.MaxPhotosPerImport)}
+		return &api.Error{Code: "import", Message: importer.TranslateCount(i.translator, "import.too-many", importer.MaxPhotosPerImport)}
 	}
 	return err
 }
@@ -227,7 +227,7 @@ func (i *photoImporter) printSummary(ctx context.Context, plan *importer.Plan, r
 	switch {
 	case safe || plan.HasOmissions():
 	case err == nil && importer.IsSingleHouse(r):
-		text += " " + i.translator.Translate("bring.step.alone")
+		text += " " + i.translator.Translate("import.step.alone")
 	default:
 		text += " Check the progress with redhen status."
 	}
@@ -248,7 +248,7 @@ func (i *photoImporter) describeUnreadable(plan *importer.Plan) string {
 	if plan.UnreadableCount == 0 {
 		return ""
 	}
-	lines := []string{"\n" + i.translator.Translate("bring.report.unread")}
+	lines := []string{"\n" + i.translator.Translate("import.report.unread")}
 	for _, m := range plan.UnreadableFiles {
 		lines = append(lines, m.Describe(i.translator))
 	}

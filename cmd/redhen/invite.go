@@ -72,7 +72,7 @@ func (a *app) printTicket(w io.Writer, t boxapi.Ticket, waived bool) {
 		fmt.Fprintln(w, t.RequiredVersionHint)
 	}
 	if t.Disk.Message != "" {
-		fmt.Fprintln(w, t.Disk.Message, i18n.English().Translate("room.disk.extra"))
+		fmt.Fprintln(w, t.Disk.Message, i18n.English().Translate("quota.disk.extra"))
 	}
 	printDiagnosis(w, t.Warning)
 	if waived {

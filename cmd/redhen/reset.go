@@ -18,7 +18,7 @@ func (a *app) resetCommand() *cobra.Command {
 				return err
 			}
 			tr := i18n.English()
-			return a.printSuccess("%s %s", tr.Translate("stuck.command.done", "dir", a.stateDir), tr.Translate("stuck.anew.then"))
+			return a.printSuccess("%s %s", tr.Translate("degraded.command.done", "dir", a.stateDir), tr.Translate("degraded.anew.then"))
 		},
 	}
 }

@@ -23,15 +23,15 @@ import (
 var (
 	// ErrNotForked means that this box knows of no other group of boxes that has continued the
 	// circle separately.
-	ErrNotForked = i18n.Conflict("not-parted", "said.not-parted")
+	ErrNotForked = i18n.Conflict("not-parted", "refusal.not-parted")
 	// ErrHouseOnNeitherSide means that the named house belongs to neither of the two groups that
 	// have continued the circle separately.
-	ErrHouseOnNeitherSide = i18n.Conflict("no-side", "said.no-side")
+	ErrHouseOnNeitherSide = i18n.Conflict("no-side", "refusal.no-side")
 	// ErrNotKeeperBeforeFork means that the key does not belong to a user who was a keeper before
 	// the circle forked into two groups.
-	ErrNotKeeperBeforeFork = i18n.Conflict("not-keeper", "said.not-keeper-before")
+	ErrNotKeeperBeforeFork = i18n.Conflict("not-keeper", "refusal.not-keeper-before")
 	// ErrTakeOverFirst means that the chosen side has not continued the circle yet.
-	ErrTakeOverFirst = i18n.Conflict("take-over-first", "said.take-over-first")
+	ErrTakeOverFirst = i18n.Conflict("take-over-first", "refusal.take-over-first")
 )
 
 // Fork means that two groups of boxes (sides) have each done a takeover, that is, declared the

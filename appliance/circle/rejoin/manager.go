@@ -36,7 +36,7 @@ import (
 )
 
 // ErrNoSuchRequest means that the box has not asked to rejoin.
-var ErrNoSuchRequest = i18n.Conflict("not-waiting", "said.not-waiting")
+var ErrNoSuchRequest = i18n.Conflict("not-waiting", "refusal.not-waiting")
 
 // Host is the part of the box's network host that this package uses. [*p2p.Host] implements it.
 type Host interface {

@@ -350,7 +350,7 @@ func TestWatchShares_FollowsTheFolder(t *testing.T) {
 		if got := e.notices(circlestate.SharedFolderReplaced); !slices.Equal(got, []string{"Private/Food"}) {
 			e.t.Errorf("notices: %q", got)
 		}
-		e.oak.LoggedInBrowser("anna").Get("/circle/log").WantText("@diary.share-replaced")
+		e.oak.LoggedInBrowser("anna").Get("/circle/log").WantText("@eventlog.share-replaced")
 		e.ok(e.own.RestoreFromTrashTo(ctx, parent.NodeID, "/Back", none))
 		e.waitForMounts("Food")
 		e.wantFile(fs, "/soup.txt", "soup")

@@ -80,8 +80,8 @@ func TestFolderShare_MemberRestoresOwnFilesFromADeletedFolder(t *testing.T) {
 		}
 		restore(bert, soup).WantStatus(http.StatusNotFound)
 		restore(e.box.LoggedInBrowser("cleo"), letter).WantStatus(http.StatusNotFound)
-		restore(bert, letter).WantText("@several.undone.one", "letter.txt").WantNo("drafts")
-		list.Submit("@deleted-share.all").WantText("@several.undone|n=2").WantNo("letter (2).txt")
+		restore(bert, letter).WantText("@selection.undone.one", "letter.txt").WantNo("drafts")
+		list.Submit("@deleted-share.all").WantText("@selection.undone|n=2").WantNo("letter (2).txt")
 		e.wantErr("the owner's folder", errOf(e.own.Stat(ctx, "/Private")), space.ErrNotFound)
 
 		e.WaitSettled()

@@ -17,7 +17,7 @@ func (p *Pages) renderMetrics(q *page.Request, newPassword string) error {
 	if q.R.TLS != nil {
 		b.MetricsURL = "https://" + q.R.Host + "/metrics"
 	}
-	return q.Render("metrics", page.Page{Title: q.Translate("tell.figures"), ActiveTab: "more", Body: b})
+	return q.Render("metrics", page.Page{Title: q.Translate("alerts.figures"), ActiveTab: "more", Body: b})
 }
 
 // handleMetricsPassword creates a new password for the metrics endpoint, or revokes the current
@@ -27,7 +27,7 @@ func (p *Pages) handleMetricsPassword(q *page.Request, f *page.Form) error {
 		if err := p.Notifier.RevokeMetricsKey(q.R.Context(), q.UserSession.Account); err != nil {
 			return err
 		}
-		return q.RedirectWithMessage(metricsPath, q.Translate("tell.figures.ended"))
+		return q.RedirectWithMessage(metricsPath, q.Translate("alerts.figures.ended"))
 	}
 	key, err := p.Notifier.CreateMetricsKey(q.R.Context(), q.UserSession.Account)
 	if err != nil {

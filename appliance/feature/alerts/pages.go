@@ -63,8 +63,8 @@ type settingsBody struct {
 func (p *Pages) renderSettings(q *page.Request, f *page.Form, b settingsBody) error {
 	server, err := p.Notifier.MailSettings()
 	if errors.Is(err, vault.ErrSecretNotReceived) {
-		title := q.Translate("tell.title")
-		return q.Render("message", page.Page{Title: title, ActiveTab: "more", Body: page.Message{Title: title, Text: q.Translate("tell.locked"), Link: "/me", LinkText: q.Translate("back.me")}})
+		title := q.Translate("alerts.title")
+		return q.Render("message", page.Page{Title: title, ActiveTab: "more", Body: page.Message{Title: title, Text: q.Translate("alerts.locked"), Link: "/me", LinkText: q.Translate("back.me")}})
 	}
 	to, addressErr := p.Notifier.Contact(q.UserSession.Account)
 	accounts, accountsErr := p.Circle.Accounts()
@@ -83,19 +83,19 @@ func (p *Pages) renderSettings(q *page.Request, f *page.Form, b settingsBody) er
 	if b.IsKeeper && server.FromAddress != "" {
 		b.MailServerAddress, b.MailServerLogin, b.RootCAs = server.HostPort(), server.Login, server.RootCertsPEM
 	}
-	return q.Render("tell", page.Page{Title: q.Translate("tell.title"), ActiveTab: "more", Form: f, Body: b})
+	return q.Render("tell", page.Page{Title: q.Translate("alerts.title"), ActiveTab: "more", Form: f, Body: b})
 }
 
 // describeMailFailure returns the translated explanation of a mail delivery failure, followed by
 // the server's own reply.
 func describeMailFailure(q *page.Request, failure mail.Failure) string {
 	text := q.Translate(cmp.Or(map[mail.FailureReason]string{
-		mail.ErrServerUnreachable: "tell.why.unreached", mail.ErrUntrustedCertificate: "tell.why.untrusted", mail.ErrTLSUnavailable: "tell.why.unlocked",
-		mail.ErrLoginRejected: "tell.why.login", mail.ErrSenderRejected: "tell.why.sender", mail.ErrRecipientRejected: "tell.why.reader",
-		mail.ErrPasswordLoginDisabled: "tell.why.no-passwords",
-	}[failure.Reason], "tell.why.refused"))
+		mail.ErrServerUnreachable: "alerts.why.unreached", mail.ErrUntrustedCertificate: "alerts.why.untrusted", mail.ErrTLSUnavailable: "alerts.why.unlocked",
+		mail.ErrLoginRejected: "alerts.why.login", mail.ErrSenderRejected: "alerts.why.sender", mail.ErrRecipientRejected: "alerts.why.reader",
+		mail.ErrPasswordLoginDisabled: "alerts.why.no-passwords",
+	}[failure.Reason], "alerts.why.refused"))
 	if failure.Reply != "" {
-		text += " " + q.Translate("tell.why.reply", "reply", failure.Reply)
+		text += " " + q.Translate("alerts.why.reply", "reply", failure.Reply)
 	}
 	return text
 }
@@ -108,9 +108,9 @@ func describeTestMailError(q *page.Request, err error) (text string, ok bool) {
 		q.Logger.Info("cannot send test mail", "err", err)
 		return describeMailFailure(q, failure), true
 	case errors.Is(err, alert.ErrTooManyTestMails):
-		return q.Translate("tell.often"), true
+		return q.Translate("alerts.often"), true
 	case errors.Is(err, alert.ErrNoMailServer):
-		return q.Translate("tell.server.none"), true
+		return q.Translate("alerts.server.none"), true
 	}
 	return "", false
 }
@@ -118,7 +118,7 @@ func describeTestMailError(q *page.Request, err error) (text string, ok bool) {
 func (p *Pages) handleSetEmailAddress(q *page.Request, f *page.Form) error {
 	switch err := p.Notifier.SetEmailAddress(q.R.Context(), q.UserSession.Account, f.Get("mail")); {
 	case errors.Is(err, mail.ErrInvalidAddress):
-		f.AddError("mail", "tell.wrong.address")
+		f.AddError("mail", "alerts.wrong.address")
 		return p.renderSettings(q, f, settingsBody{FailedForm: "address"})
 	case err != nil:
 		return err
@@ -128,11 +128,11 @@ func (p *Pages) handleSetEmailAddress(q *page.Request, f *page.Form) error {
 		want, _ := mail.CleanAddress(f.Get("mail"))
 		return to.EmailAddress == want
 	})
-	flash := page.Flash{Text: q.Translate("tell.address.done")}
+	flash := page.Flash{Text: q.Translate("alerts.address.done")}
 	if server, _ := p.Notifier.MailSettings(); f.Get("mail") == "" {
-		flash.Text = q.Translate("tell.address.none")
+		flash.Text = q.Translate("alerts.address.none")
 	} else if server.Host == "" {
-		flash.Details = []string{q.Translate("tell.server.none")}
+		flash.Details = []string{q.Translate("alerts.server.none")}
 	}
 	q.RedirectFlash(Path, flash)
 	return nil
@@ -140,9 +140,9 @@ func (p *Pages) handleSetEmailAddress(q *page.Request, f *page.Form) error {
 
 func (p *Pages) handleSendTestMail(q *page.Request) error {
 	err := p.Notifier.SendTestMail(q.R.Context(), q.UserSession.Account)
-	flash := page.Flash{Text: q.Translate("tell.tried")}
+	flash := page.Flash{Text: q.Translate("alerts.tried")}
 	if text, ok := describeTestMailError(q, err); ok {
-		flash = page.Flash{Text: q.Translate("tell.untried"), Details: []string{text}, IsError: true}
+		flash = page.Flash{Text: q.Translate("alerts.untried"), Details: []string{text}, IsError: true}
 	} else if err != nil {
 		return err
 	}
@@ -160,16 +160,16 @@ func (p *Pages) handleSetMailServer(q *page.Request, f *page.Form) error {
 	}
 	switch text, ok := describeTestMailError(q, err); {
 	case err == nil:
-		q.RedirectFlash(Path, page.Flash{Text: q.Translate("tell.server.done"), Details: []string{q.Translate("tell.tried")}})
+		q.RedirectFlash(Path, page.Flash{Text: q.Translate("alerts.server.done"), Details: []string{q.Translate("alerts.tried")}})
 		return nil
 	case ok:
-		f.Error = text + " " + q.Translate("tell.unchanged")
+		f.Error = text + " " + q.Translate("alerts.unchanged")
 	case errors.Is(err, mail.ErrInvalidAddress):
-		f.AddError("mail-from", "tell.wrong.address")
+		f.AddError("mail-from", "alerts.wrong.address")
 	case errors.Is(err, mail.ErrInvalidServerName):
-		f.AddError("mail-server", "tell.wrong.server")
+		f.AddError("mail-server", "alerts.wrong.server")
 	case errors.Is(err, mail.ErrInvalidRootCerts):
-		f.AddError("mail-roots", "tell.wrong.roots")
+		f.AddError("mail-roots", "alerts.wrong.roots")
 	default:
 		return err
 	}
@@ -180,19 +180,19 @@ func (p *Pages) handleRemoveMailServer(q *page.Request) error {
 	if err := p.Notifier.RemoveMailServer(q.R.Context()); err != nil {
 		return err
 	}
-	return q.RedirectWithMessage(Path, q.Translate("tell.server.stopped"))
+	return q.RedirectWithMessage(Path, q.Translate("alerts.server.stopped"))
 }
 
 // mailCards returns a card if alert emails cannot be sent, or if the password of the sending mailbox
 // is known outside the circle.
 func (p *Pages) mailCards(q *page.Request, _ status.Report) []page.ActionCard {
-	card := page.ActionCard{Key: "mail", ButtonPath: Path, ButtonLabel: q.Translate("tell.mend")}
+	card := page.ActionCard{Key: "mail", ButtonPath: Path, ButtonLabel: q.Translate("alerts.mend")}
 	if server, err := p.Notifier.MailSettings(); err != nil || server.Host == "" {
 		return nil
 	} else if q.IsKeeper() && p.Notifier.IsPasswordExposed(server) {
-		card.Heading, card.Text = q.Translate("tell.exposed"), q.Translate("tell.exposed.text", "address", server.FromAddress)
+		card.Heading, card.Text = q.Translate("alerts.exposed"), q.Translate("alerts.exposed.text", "address", server.FromAddress)
 	} else if failure := p.Notifier.DeliveryFailure(q.UserSession.Account); failure.Reason != "" {
-		card.Heading, card.Text = q.Translate("tell.undelivered"), q.Translate("tell.undelivered.text")+" "+describeMailFailure(q, failure)
+		card.Heading, card.Text = q.Translate("alerts.undelivered"), q.Translate("alerts.undelivered.text")+" "+describeMailFailure(q, failure)
 	} else {
 		return nil
 	}

@@ -239,7 +239,7 @@ func TestBackupDamage_LostPieceOfAnOlderBackupCostsOnlyItsRecords(t *testing.T) 
 		}
 		b.MustWrite("robin", lostNote, []byte("again"))
 		b.LoggedInBrowser("robin").Get("/").WantText("@rebuild.review.damaged|name=robin")
-		b.LoggedInBrowser("robin").Get("/circle/log").WantText(strings.TrimPrefix(wrong[0], "robin/"), "@diary.list-loss~restored backup")
+		b.LoggedInBrowser("robin").Get("/circle/log").WantText(strings.TrimPrefix(wrong[0], "robin/"), "@eventlog.list-loss~restored backup")
 		b.LoggedInBrowser("anna").Get("/").WantText("@rebuild.review.damaged.keeper|n=1")
 	})
 }
@@ -459,7 +459,7 @@ func TestBackupDamage_RestoredBoxChecksItsBackupAndAFetchRepairsTheOriginal(t *t
 			return len(targets) == 1 && !targets[0].History.Check.EndedAt.Before(started) && targets[0].History.LostFiles > 0
 		})
 		anna := b.LoggedInBrowser("anna")
-		anna.Get("/circle/log").WantNo("@diary.backup-removed")
+		anna.Get("/circle/log").WantNo("@eventlog.backup-removed")
 
 		testkit.Value(backupsOf(b).Add(e.t.Context(), backup.Target{Kind: backup.Directory, Path: other.Path}))
 		form := anna.Get("/").WantText("@rebuild.review.targets").Click("@rebuild.review.fetch.button")

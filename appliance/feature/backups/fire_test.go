@@ -44,8 +44,8 @@ func TestBackupPartner_OutlastsHandoverSplitAndMerge(t *testing.T) {
 		wantBensBackups("handover")
 
 		keeper.PostWithPassword("/circle/part", "zoe", "box", string(oak.ID()), "anyway", "yes")
-		keeper.WaitForText("/box/out", "@out.own")
-		keeper.PostWithPassword("/box/out/own", "zoe", "circle", "Ducks").WantText("@own.done|circle=Ducks")
+		keeper.WaitForText("/box/out", "@left-circle.own")
+		keeper.PostWithPassword("/box/out/own", "zoe", "circle", "Ducks").WantText("@own-circle.done|circle=Ducks")
 		v.WaitUntil("the backup code is replaced", 30*time.Minute, func() bool { return backupsOf(mill).CodeState() == status.BackupCodeReplaced })
 		if backupstest.MustRun(t, mill); bytes.Equal(backupstest.PartnerRemote(t, mill).Seed, shared.Seed) || len(backupsOf(oak).Targets()) > 0 {
 			t.Error("the box that has split off can still reach the old circle's backup")

@@ -43,7 +43,7 @@ func TestBackupPages_FolderAndCode(t *testing.T) {
 		add := func(dir, password string) pagetest.Response {
 			return form.Submit("@backups.add", "backup-folder", dir, "password", password)
 		}
-		add("", "").WantText("@need.backup-folder")
+		add("", "").WantText("@required.backup-folder")
 		add(dir, "wrong").WantStatus(http.StatusUnprocessableEntity)
 		add("backup", appliancetest.PasswordFor("anna")).WantText("@backup.error.relative")
 		anna.Get("/backups").WantText("@backups.none")
@@ -129,7 +129,7 @@ func TestBackupPages_TwoCirclesSwapBackups(t *testing.T) {
 		blank.NewBrowser().Get("/b").WantText("@backups.link.blank")
 		blank.NewBrowser().PostForm("/p/look", "ticket", link).WantText("@backup-partner.backup-ticket")
 		accept := anna.Get("/b").WantText("@backups.accept.text")
-		accept.Submit("@backups.accept.button", "ticket", oak.CreateTicket()).WantText("@marry.taken")
+		accept.Submit("@backups.accept.button", "ticket", oak.CreateTicket()).WantText("@merge.taken")
 		accept.Submit("@backups.accept.button", "ticket", link[:len(link)-9]).WantStatus(http.StatusUnprocessableEntity)
 		ben.PostForm("/backups/accept", "ticket", link).WantText("@backup-partner.own-ticket")
 		pairingPath := anna.PostForm("/circle/join", "ticket", link).FinalPath
@@ -155,7 +155,7 @@ func TestBackupPages_TwoCirclesSwapBackups(t *testing.T) {
 		anna.WaitForText("/backups", "@backups.stored.last").WantText("@backups.stored.usage|total=200 MB")
 
 		stored := ben.WaitForText("/backups", "@backups.stored.last").Click("@backups.stored.usage|total=500 MB")
-		stored.Submit("@box.button", "quota", "2", "keep", "yes").WantText("@need.password")
+		stored.Submit("@box.button", "quota", "2", "keep", "yes").WantText("@required.password")
 		stored = stored.Submit("@box.button", "quota", "0.7", "keep", "yes", "password", appliancetest.PasswordFor("ben")).
 			WantText("@backups.stored.usage|total=700 MB").WantHTML(`value="yes" checked`)
 		restoreLink := backupstest.LinkOnPage(stored.Submit("@backups.help-restore").WantText("@backups.pairing.send.restore"))
@@ -176,13 +176,13 @@ func TestBackupPages_GiftBecomesPartner(t *testing.T) {
 		prepare := func(password string) pagetest.Response {
 			return form.Submit("@gift.button", "invitee", "Dora", "house", "Quay", "quota", "300 MB", "password", password)
 		}
-		prepare("").WantText("@need.password", "@gift.partner.text")
-		prepare(appliancetest.PasswordFor("anna")).Submit("@present.revoke").WantText("@invite.revoked").WantNo("@invite.box.open")
-		present := prepare(appliancetest.PasswordFor("anna")).WantText("@present.partner.plug")
-		present.Click("@present.paper.button").WantText("@card.partner.text").WantNo("@card.circle.from")
-		anna.Get("/backups").WantText("@present.title|house=Dora")
+		prepare("").WantText("@required.password", "@gift.partner.text")
+		prepare(appliancetest.PasswordFor("anna")).Submit("@gift-setup.revoke").WantText("@invite.revoked").WantNo("@invite.box.open")
+		present := prepare(appliancetest.PasswordFor("anna")).WantText("@gift-setup.partner.plug")
+		present.Click("@gift-setup.paper.button").WantText("@card.partner.text").WantNo("@card.circle.from")
+		anna.Get("/backups").WantText("@gift-setup.title|house=Dora")
 
-		settings, problems := bootconfig.ParseRedhenTOML([]byte(present.Click("@present.file.button").Body))
+		settings, problems := bootconfig.ParseRedhenTOML([]byte(present.Click("@gift-setup.file.button").Body))
 		if len(problems) > 0 || settings.JoinTicket != "" {
 			w.T.Fatalf("the settings would join the circle, or have the problems %v", problems)
 		}

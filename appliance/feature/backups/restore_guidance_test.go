@@ -64,7 +64,7 @@ func TestRestore_OffersToRejoinWhileAnotherBoxIsOnline(t *testing.T) {
 		}
 
 		appliancetest.TakeOverFromFirstPage(t, oak, "Mill Lane")
-		offer.Click("@hello.replace").Submit("@replace.button", "ticket", oak.CreateTicket(), "house", "Mill Lane", "login", "anna", "password", appliancetest.PasswordFor("anna"))
+		offer.Click("@first-run.replace").Submit("@replace.button", "ticket", oak.CreateTicket(), "house", "Mill Lane", "login", "anna", "password", appliancetest.PasswordFor("anna"))
 		w.WaitUntil("the new box asks to join", 5*time.Minute, func() bool { return len(oak.Circle().Inviter().PendingJoins()) > 0 })
 		must(t, oak.Circle().Inviter().Approve(t.Context(), blank.ID()))
 		blank.WaitForFile("anna", "/photo", []byte("photo"), 5*time.Minute)

@@ -111,6 +111,6 @@ func TestBackup_MergePreviewSaysThatBackupsEnd(t *testing.T) {
 	appliancetest.WithDatedCircle(t, testFeatures, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
 		oak := appliancetest.StartBoxWithCircle(v.Env, "oak", "Oak Street", "Ducks", "bert", v.Net.AddMachine())
 		backupstest.AddDirectory(v.T, oak)
-		oak.LoggedInBrowser("bert").PostForm("/circle/join", "ticket", boxes[0].CreateTicket()).WantText("@marry.left.backups")
+		oak.LoggedInBrowser("bert").PostForm("/circle/join", "ticket", boxes[0].CreateTicket()).WantText("@merge.left.backups")
 	})
 }

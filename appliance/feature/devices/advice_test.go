@@ -171,7 +171,7 @@ func TestFreeUpSpace_RewoundPhotosWithholdTheDate(t *testing.T) {
 		phone.Send(http.MethodPut, "b again.jpg", appliancetest.PhotoTaken(3, appliancetest.JulyOf(1995)))
 		phone.WantDate(atOak, "").WantNo("New/b.jpg")
 
-		robin.Get("/removed/robin/all").Submit("@forgood.button", "password", appliancetest.PasswordFor("robin")).WantText("@removed.empty")
+		robin.Get("/removed/robin/all").Submit("@delete-permanently.button", "password", appliancetest.PasswordFor("robin")).WantText("@removed.empty")
 		time.Sleep(time.Minute)
 		phone.WantDate(atOak, "").WantText("New/c.jpg").WantNo("@devices.review.more.one")
 		phone.Send(http.MethodPut, "c again.jpg", appliancetest.PhotoTaken(4, appliancetest.JulyOf(1995)))

@@ -155,7 +155,7 @@ func TestDevices_DeletedPhotoDoesNotReturn(t *testing.T) {
 			phone.Upload(name, i, 0)
 		}
 		remove("/Camera/erased.jpg")
-		robin.Get("/removed/robin/all").Submit("@forgood.button", "password", appliancetest.PasswordFor("robin")).WantText("@removed.empty")
+		robin.Get("/removed/robin/all").Submit("@delete-permanently.button", "password", appliancetest.PasswordFor("robin")).WantText("@removed.empty")
 		time.Sleep(10 * time.Second)
 		box.Stop()
 		box.Start()

@@ -106,7 +106,7 @@ func approveNewRouter(v appliancetest.EncryptableCircle) {
 	anna := v.Mill.LoggedInBrowser("anna")
 	link := anna.Get("/").WantText("@lock.request.other-router", "The person ben still has it").Matches(`href="([^"]*/approve[^"]*)"`)[0]
 	anna.WaitForText(encryptionPath, "@lock.offline")
-	v.Mill.LoggedInBrowser("ben").Get("/").WantText("@lock.approve.text.own").WantNo("@deed.new")
+	v.Mill.LoggedInBrowser("ben").Get("/").WantText("@lock.approve.text.own").WantNo("@action-card.new")
 	if !slices.ContainsFunc(appliancetest.ReportedFaults(v.T, v.Mill), func(f status.Fault) bool { return f.Code == status.CodeUnlockApproval }) {
 		v.T.Error("the status lacks the unlock request")
 	}
@@ -123,7 +123,7 @@ func unlockByHand(v appliancetest.EncryptableCircle, oldCode, code string) {
 	outsider := v.Oak.NewBrowser()
 	outsider.ClientAddr = netip.MustParseAddr("198.51.100.9")
 	outsider.PostForm("/unlock", "password", code).WantStatus(http.StatusForbidden)
-	visitor.Get("/").WantText("@stuck.locked.head", "@lost.nothing", "@lock.secret")
+	visitor.Get("/").WantText("@degraded.locked.head", "@lost.nothing", "@lock.secret")
 	visitor.PostForm("/unlock", "password", oldCode).WantText("That doesn’t unlock this box")
 	visitor.PostForm("/unlock", "password", code).WantText("@lock.unlocked")
 	v.Oak.WaitOpen()

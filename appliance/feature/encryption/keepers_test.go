@@ -34,7 +34,7 @@ func TestEncryption_KeeperOfBurntHouseOpensLastCopyForGood(t *testing.T) {
 	withLockedBoxes(t, func(s lockStory) {
 		s.mill.Destroy()
 		s.powerCycle(s.oak)
-		s.oak.NewBrowser().Get("/").WantText("@lock.secret.keepers|names=The person ada and The person bert", "@stuck.locked.reset")
+		s.oak.NewBrowser().Get("/").WantText("@lock.secret.keepers|names=The person ada and The person bert", "@degraded.locked.reset")
 		s.unlockWith(s.oak, appliancetest.PasswordFor("bert"))
 		s.mustStartWithoutHelp(s.oak)
 		time.Sleep(time.Minute)
@@ -42,7 +42,7 @@ func TestEncryption_KeeperOfBurntHouseOpensLastCopyForGood(t *testing.T) {
 		time.Sleep(time.Minute)
 		must(s.t, s.oak.Circle().Inherit(s.t.Context(), []string{"Mill Lane"}, "bert", appliancetest.PasswordFor("bert")))
 		s.oak.WaitForLockState(disklock.StateAlone)
-		s.oak.LoggedInBrowser("bert").Get("/me/card").WantText("@fridge.locked")
+		s.oak.LoggedInBrowser("bert").Get("/me/card").WantText("@emergency-card.locked")
 		s.mustStartWithoutHelp(s.oak)
 		s.mustAccept(s.oak, 1, true, "bert")
 		s.mustAccept(s.oak, 1, false, "ada")

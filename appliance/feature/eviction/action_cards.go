@@ -55,9 +55,9 @@ func formatSpaceNames(q *page.Request, r status.Report, spaces []string) string 
 	for _, name := range spaces {
 		switch s, _ := r.SpaceByName(name); {
 		case name == q.UserSession.LoginName:
-			list = append(list, q.Translate("going.yours"))
+			list = append(list, q.Translate("eviction.yours"))
 		case s.PrivateTitleFor(q.UserSession.LoginName) != "":
-			list = append(list, q.Translate("going.titled", "title", s.PrivateTitleFor(q.UserSession.LoginName)))
+			list = append(list, q.Translate("eviction.titled", "title", s.PrivateTitleFor(q.UserSession.LoginName)))
 		case !slices.Contains(list, s.Title):
 			list = append(list, s.Title)
 		}
@@ -69,7 +69,7 @@ func formatSpaceNames(q *page.Request, r status.Report, spaces []string) string 
 }
 
 func lostSpaceCard(q *page.Request, s status.Space) page.ActionCard {
-	return page.ActionCard{Key: "lost " + s.Name, Heading: lostSpaceHeadingKey(s), Text: describeLossCause(q, s), ButtonPath: lostSpacePath(s), ButtonLabel: q.Translate("going.lost.look"),
+	return page.ActionCard{Key: "lost " + s.Name, Heading: lostSpaceHeadingKey(s), Text: describeLossCause(q, s), ButtonPath: lostSpacePath(s), ButtonLabel: q.Translate("eviction.lost.look"),
 		ReplacedFaultCode: status.CodeNoCopyLeft, SpaceNames: []string{s.Name}}
 }
 
@@ -78,30 +78,30 @@ func lostSpacePath(s status.Space) string { return "/lost/" + url.PathEscape(s.N
 // lostSpaceHeadingKey returns the message key of the heading for a lost space.
 func lostSpaceHeadingKey(s status.Space) string {
 	if len(s.OtherSideHouses) > 0 {
-		return "behind.head"
+		return "left-behind.head"
 	}
-	return "going.lost.head"
+	return "eviction.lost.head"
 }
 
 // describeLossCause explains how a space was lost.
 func describeLossCause(q *page.Request, s status.Space) string {
 	if len(s.OtherSideHouses) > 0 {
-		return q.Translate("behind.why", "houses", q.Translator.JoinList(s.OtherSideHouses))
+		return q.Translate("left-behind.why", "houses", q.Translator.JoinList(s.OtherSideHouses))
 	}
 	if s.LostToEviction {
-		return q.Translate("going.lost.refused")
+		return q.Translate("eviction.lost.refused")
 	}
-	return q.Translate("going.lost.gone")
+	return q.Translate("eviction.lost.gone")
 }
 
 func evictionCard(q *page.Request, r status.Report, s status.Space) page.ActionCard {
-	c := page.ActionCard{Heading: "going.head", ButtonPath: downloadAllPath, ButtonLabel: q.Translate("going.download"), ReplacedFaultCode: status.CodeEvictionPending}
-	after := q.Translate("going.then", "n", len(s.StayingHouses), "houses", q.Translator.JoinList(s.StayingHouses))
+	c := page.ActionCard{Heading: "eviction.head", ButtonPath: downloadAllPath, ButtonLabel: q.Translate("eviction.download"), ReplacedFaultCode: status.CodeEvictionPending}
+	after := q.Translate("eviction.then", "n", len(s.StayingHouses), "houses", q.Translator.JoinList(s.StayingHouses))
 	if s.AllEvicted {
-		c.Heading, c.ReplacedFaultCode, after = "going.head.last", status.CodeLastCopyEvictionPending, q.Translate("going.then.nothing")
+		c.Heading, c.ReplacedFaultCode, after = "eviction.head.last", status.CodeLastCopyEvictionPending, q.Translate("eviction.then.nothing")
 	}
 	ask := keeperNames(r, s.UnwillingHouses)
-	c.Text = status.DescribeEvictions(q.Translator, s.PendingEvictions) + " " + after + " " + q.Translate("going.ask", "n", len(ask), "keepers", q.Translator.JoinList(ask))
+	c.Text = status.DescribeEvictions(q.Translator, s.PendingEvictions) + " " + after + " " + q.Translate("eviction.ask", "n", len(ask), "keepers", q.Translator.JoinList(ask))
 	if s.IsBucket {
 		c.Text += " " + q.Translate("bucket.copy.text")
 		c.ButtonPath, c.ButtonLabel = "/help/operator/buckets#copy-a-bucket", q.Translate("bucket.copy")
@@ -140,9 +140,9 @@ func isKeeperOfBox(q *page.Request, box ident.BoxID) bool {
 // lastCopyCard returns the home page card that warns a keeper that their box is about to delete one
 // of the last copies of s, which is someone else's space. g is the scheduled deletion.
 func lastCopyCard(q *page.Request, s status.Space, g status.PendingEviction) page.ActionCard {
-	head, text := "going.keeper.head", "going.keeper"
+	head, text := "eviction.keeper.head", "eviction.keeper"
 	if len(s.PendingEvictions) > 1 {
-		head, text = "going.keeper.among.head", "going.keeper.among"
+		head, text = "eviction.keeper.among.head", "eviction.keeper.among"
 	}
 	c := page.ActionCard{Heading: head, Text: q.Translate(text, "when", g.DescribeDeadline(q.Translator)), ButtonPath: "/box", ButtonLabel: q.Translate("box.title"), ReplacedFaultCode: status.CodeLastCopyEvictionPending}
 	if g.Box != q.BoxID { // another box is deleting the copy, and the keeper can prevent that only on that box's settings page
@@ -161,14 +161,14 @@ func describeUserEvictions(q *page.Request, r status.Report, user ident.AccountI
 		switch {
 		case s.OwnerID != user:
 		case s.Lost && len(s.StayingHouses) == 0 && text == "":
-			text = q.Translate("going.box.lost", "spaces", s.Title)
+			text = q.Translate("eviction.box.lost", "spaces", s.Title)
 		case i < 0:
 		case s.AllEvicted && len(s.PendingEvictions) > 1:
-			return q.Translate("going.box.last.among", "spaces", s.Title, "when", s.PendingEvictions[i].DescribeDeadline(q.Translator))
+			return q.Translate("eviction.box.last.among", "spaces", s.Title, "when", s.PendingEvictions[i].DescribeDeadline(q.Translator))
 		case s.AllEvicted:
-			return q.Translate("going.box.last", "spaces", s.Title, "when", s.PendingEvictions[i].DescribeDeadline(q.Translator))
+			return q.Translate("eviction.box.last", "spaces", s.Title, "when", s.PendingEvictions[i].DescribeDeadline(q.Translator))
 		case text == "":
-			text = q.Translate("going.box", "spaces", s.Title, "when", s.PendingEvictions[i].DescribeDeadline(q.Translator))
+			text = q.Translate("eviction.box", "spaces", s.Title, "when", s.PendingEvictions[i].DescribeDeadline(q.Translator))
 		}
 	}
 	return text

@@ -40,7 +40,7 @@ func (p *Pages) renderLostSpace(q *page.Request, blocker string) error {
 	case err != nil:
 		return err
 	case !s.Lost:
-		return q.RedirectWithMessage("/", q.Translate("going.anew.not-lost"))
+		return q.RedirectWithMessage("/", q.Translate("eviction.anew.not-lost"))
 	case blocker == "":
 		blocker = describeResetBlocker(q, r, s)
 	}
@@ -53,13 +53,13 @@ func (p *Pages) renderLostSpace(q *page.Request, blocker string) error {
 func describeResetBlocker(q *page.Request, r status.Report, s status.Space) string {
 	for _, f := range r.Faults {
 		if f.Code == status.CodeBoxOutdated {
-			return q.Translate("going.anew.old") + " " + f.Description
+			return q.Translate("eviction.anew.old") + " " + f.Description
 		}
 	}
 	if slices.ContainsFunc(r.Houses, func(h status.House) bool { return !slices.Contains(s.UnwillingHouses, h.Name) }) {
 		return ""
 	}
-	return q.Translate("going.anew.unwilling", "keepers", q.Translator.JoinList(keeperNames(r, s.UnwillingHouses)))
+	return q.Translate("eviction.anew.unwilling", "keepers", q.Translator.JoinList(keeperNames(r, s.UnwillingHouses)))
 }
 
 func (p *Pages) handleResetSpace(q *page.Request) error {
@@ -69,11 +69,11 @@ func (p *Pages) handleResetSpace(q *page.Request) error {
 	}
 	switch err := p.Node.ResetLostSpace(q.R.Context(), s.ID); {
 	case errors.Is(err, raftnode.ErrOutdatedBox):
-		return p.renderLostSpace(q, q.Translate("going.anew.old"))
+		return p.renderLostSpace(q, q.Translate("eviction.anew.old"))
 	case errors.Is(err, raftnode.ErrNoEligibleBox) && describeResetBlocker(q, r, s) != "":
 		return p.renderLostSpace(q, "")
 	case errors.Is(err, raftnode.ErrNoEligibleBox), errors.Is(err, raftnode.ErrSpaceNotLost):
-		return p.renderLostSpace(q, q.Translate("going.anew.away"))
+		return p.renderLostSpace(q, q.Translate("eviction.anew.away"))
 	case err != nil:
 		return err
 	}
@@ -82,5 +82,5 @@ func (p *Pages) handleResetSpace(q *page.Request) error {
 		current, _ := r.SpaceByName(s.Name)
 		return current.ReplicationKnown
 	})
-	return q.RedirectWithMessage("/", q.Translate("going.anew.done"))
+	return q.RedirectWithMessage("/", q.Translate("eviction.anew.done"))
 }

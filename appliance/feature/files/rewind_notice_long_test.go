@@ -40,7 +40,7 @@ func TestRewind_NoticeInSmallSpace(t *testing.T) {
 					must(t, err)
 				}
 				wantNotice("removed", tt.isNoticed)
-				trash := browser.Get("/removed/zoe/all").Submit("@forgood.button")
+				trash := browser.Get("/removed/zoe/all").Submit("@delete-permanently.button")
 				wantNotice("emptied", tt.deleted >= 20)
 
 				browser.Get("/storage").WantText("@retained.rewind").WantHTML(`href="/rewind/zoe`)

@@ -32,7 +32,7 @@ type cardFlashProgress struct {
 func (p *Pages) currentFlashProgress(q *page.Request) (progress cardFlashProgress, changed <-chan struct{}) {
 	progress.JobState, changed = p.flashJob.Snapshot()
 	if progress.Err != nil {
-		progress.ErrorText = q.Translate("bake." + sdFlashErrorMessageKeySuffix(progress.Err))
+		progress.ErrorText = q.Translate("write-card." + sdFlashErrorMessageKeySuffix(progress.Err))
 	}
 	return progress, changed
 }
@@ -65,12 +65,12 @@ func (p *Pages) handleStartFlash(q *page.Request, f *page.Form) error {
 		return q.Render("present", p.buildGiftDownloadPage(q, giftDownloadBody{giftPackage: g, ID: q.R.PathValue("id"), SDCardError: q.Translate(key)}))
 	}
 	if f.Get("gone") == "" {
-		return rerender("bake.say-so")
+		return rerender("write-card.say-so")
 	}
 	target, err := p.Flasher.CheckTarget(f.Get("onto"), false)
 	if err != nil {
 		q.Logger.Info("card refused", "onto", f.Get("onto"), "err", err)
-		return rerender("bake.no-card")
+		return rerender("write-card.no-card")
 	}
 	rerenderForm := func(f *page.Form) error {
 		giftPage := p.buildGiftDownloadPage(q, giftDownloadBody{giftPackage: g, ID: q.R.PathValue("id")})
@@ -88,7 +88,7 @@ func (p *Pages) handleStartFlash(q *page.Request, f *page.Form) error {
 		return err
 	})
 	if !started {
-		return rerender("bake.busy")
+		return rerender("write-card.busy")
 	}
 	q.Redirect("/invite/gift/" + q.R.PathValue("id"))
 	return nil

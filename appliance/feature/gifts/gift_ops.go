@@ -149,7 +149,7 @@ func (s *Gifts) checkTargetDevice(by api.Caller, o GiftRequest) (flash.Target, e
 		return flash.Target{}, ops.ErrNotBoxKeeper
 	}
 	if s.SDCardWriter == nil {
-		return flash.Target{}, i18n.Refusal(CodeSDCard, "bake.no-system")
+		return flash.Target{}, i18n.Refusal(CodeSDCard, "write-card.no-system")
 	}
 	t, err := s.SDCardWriter.CheckTarget(o.TargetDevice, o.AllowAnyDisk)
 	if err != nil {
@@ -160,7 +160,7 @@ func (s *Gifts) checkTargetDevice(by api.Caller, o GiftRequest) (flash.Target, e
 
 // sdCardError wraps an explanation of package flash, which is in English.
 func sdCardError(text string) error {
-	return i18n.Refusal(CodeSDCard, "bake.refused", "why", text)
+	return i18n.Refusal(CodeSDCard, "write-card.refused", "why", text)
 }
 
 func (s *Gifts) listSDCards(context.Context, api.Caller, api.None) ([]SDCardTarget, error) {

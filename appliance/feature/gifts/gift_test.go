@@ -95,7 +95,7 @@ func acceptGift(t *testing.T, w *appliancetest.Env, gift *appliancetest.Box, p c
 		t.Error("taken twice")
 	}
 	lines := recentEventsText(t, oak)
-	pagetest.Want(t, lines, "@diary.box-admitted|place=Gift at Gift House", "@diary.box-kept|keeper=Gil|place=gift at Gift House")
+	pagetest.Want(t, lines, "@eventlog.box-admitted|place=Gift at Gift House", "@eventlog.box-kept|keeper=Gil|place=gift at Gift House")
 }
 
 // TestGift_FindsGiverAtNewAddress checks that a preapproved gift joins without asking anyone. The

@@ -150,7 +150,7 @@ func (p *Pages) handleCreateGift(q *page.Request, f *page.Form) (err error) {
 		Language: q.Translator.Lang(), TimeZone: f.Get("zone"), AutoApprove: f.Get("waived") != "", IsPartner: f.Get("partner") != "", PartnerQuotaBytes: quota,
 	}
 	if in.KeeperShare, err = circle.ParseKeeperShare(cmp.Or(f.Get("reserve"), strconv.Itoa(circle.DefaultGiftShare))); err != nil {
-		f.Error = q.Translate("need.reserve")
+		f.Error = q.Translate("required.reserve")
 		return rerender(f)
 	}
 	if f.Get("wifi") != "" {
@@ -228,7 +228,7 @@ func (p *Pages) buildGiftDownloadPage(q *page.Request, b giftDownloadBody) page.
 		}
 		b.FlashProgress, _ = p.currentFlashProgress(q)
 	}
-	return page.Page{Title: q.Translate("present.title", "house", b.HouseName), ActiveTab: "more", Body: b, AutoUpdates: b.FlashProgress.Running}
+	return page.Page{Title: q.Translate("gift-setup.title", "house", b.HouseName), ActiveTab: "more", Body: b, AutoUpdates: b.FlashProgress.Running}
 }
 
 // handleSettingsFile sends the settings file for the SD card of the new box. The file of a
@@ -239,7 +239,7 @@ func handleSettingsFile(q *page.Request, f *page.Form) error {
 		return nil
 	}
 	if (g.PreApproved || g.IsPartner) && q.MonotonicNow().Sub(g.CreatedAt) > account.ConfirmationLifetime && q.Confirm() != nil {
-		title, text := q.Translate("present.file.button"), q.Translate("admit.gift")
+		title, text := q.Translate("gift-setup.file.button"), q.Translate("admit.gift")
 		if g.IsPartner {
 			text = q.Translate("backups.pairing.confirm.text")
 		}
@@ -276,16 +276,16 @@ func (p *Pages) handleImagerManifest(q *page.Request) error {
 	q.R.Body = http.MaxBytesReader(q.W, q.R.Body, maxImagerManifestBytes+page.MaxFormBytes)
 	file, _, err := q.R.FormFile("manifest")
 	if err != nil {
-		return p.renderGiftDownloadPage(q, q.Translate("need.files"))
+		return p.renderGiftDownloadPage(q, q.Translate("required.files"))
 	}
 	defer file.Close()
 	var b bytes.Buffer
 	if _, err := b.ReadFrom(file); err != nil {
-		return p.renderGiftDownloadPage(q, q.Translate("present.imager.wrong"))
+		return p.renderGiftDownloadPage(q, q.Translate("gift-setup.imager.wrong"))
 	}
 	img, err := imager.DecodeManifest(b.Bytes())
 	if err != nil {
-		return p.renderGiftDownloadPage(q, q.Translate("present.imager.wrong"))
+		return p.renderGiftDownloadPage(q, q.Translate("gift-setup.imager.wrong"))
 	}
 	img.HouseName = g.HouseName
 	out, err := imager.EncodeManifest(img)

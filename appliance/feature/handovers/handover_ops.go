@@ -85,7 +85,7 @@ func (s Handovers) cancel(ctx context.Context, signer ident.AccountID, in Handov
 		return 0, err
 	}
 	if _, ok := state.FindTransfer(in.TransferID); !ok {
-		return 0, &i18n.Error{Key: "torch.no.over", StableCode: "over"}
+		return 0, &i18n.Error{Key: "handover.no.over", StableCode: "over"}
 	}
 	if _, err := s.Circle.KeeperKey(ctx, in.SignerLogin, in.Password); err != nil && !errors.Is(err, account.ErrNoKeeperKey) {
 		return 0, err

@@ -17,7 +17,7 @@ const month = 30 * 24 * time.Hour
 // inherit her box. Ada is the first keeper on the page.
 func (u *browserUser) claimInheritance() *browserUser {
 	u.env.t.Helper()
-	return u.open("/keepers").clickLink("@torch.inherit").wantText("@torch.inherit.title|from=ada").submitWithPassword("@torch.inherit.button").wantText("@torch.signed")
+	return u.open("/keepers").clickLink("@handover.inherit").wantText("@handover.inherit.title|from=ada").submitWithPassword("@handover.inherit.button").wantText("@handover.signed")
 }
 
 func (u *browserUser) confirmInheritance() *browserUser {
@@ -31,9 +31,9 @@ func TestInheritance_CompletesAfterThirtyDays(t *testing.T) {
 		ada := w.logIn("ada", w.oak) // her browser stays open
 		zoe, bert, carl := w.logIn("zoe", w.oak), w.logIn("bert", w.mill), w.logIn("carl", w.hill)
 		zoe.claimInheritance().wantText("@replace.waiting|names=bert and carl")
-		zoe.post("/keepers/matter", "which", w.pendingTransferID(w.oak), "password", zoe.password).wantText("@torch.no.not-asked")
+		zoe.post("/keepers/matter", "which", w.pendingTransferID(w.oak), "password", zoe.password).wantText("@handover.no.not-asked")
 		bert.confirmInheritance()
-		bert.post("/keepers/matter", "which", w.pendingTransferID(w.mill), "password", bert.password).wantText("@torch.no.not-asked")
+		bert.post("/keepers/matter", "which", w.pendingTransferID(w.mill), "password", bert.password).wantText("@handover.no.not-asked")
 		carl.confirmInheritance()
 		for _, p := range []*browserUser{zoe, bert, carl} {
 			p.open("/").wantText("to inherit oak at Oak Street from ada", "The box will be transferred on 31 January 2000")
@@ -57,7 +57,7 @@ func TestInheritance_CompletesAfterThirtyDays(t *testing.T) {
 			t.Fatal("inherited by the date alone")
 		}
 		w.WaitUntil("it comes to pass", testInheritanceDelay*3/4, func() bool { return w.keeperOf("oak", w.oak) == "zoe" })
-		w.logIn("zoe", w.oak).wantText("@torch.inherited.to|place=oak at Oak Street|from=ada").open("/box").wantText("@torch.hand")
+		w.logIn("zoe", w.oak).wantText("@handover.inherited.to|place=oak at Oak Street|from=ada").open("/box").wantText("@handover.hand")
 	})
 }
 
@@ -68,7 +68,7 @@ func TestInheritance_CancelledBySignOfLife(t *testing.T) {
 		zoe, bert := w.logIn("zoe", w.oak), w.logIn("bert", w.mill)
 		for what, showSignOfLife := range map[string]func(){
 			"a log-in": func() {
-				w.logIn("ada", w.mill).wantText("@torch.ended.from|to=zoe", "@torch.ended.from.text")
+				w.logIn("ada", w.mill).wantText("@handover.ended.from|to=zoe", "@handover.ended.from.text")
 			},
 			"a page":    func() { open.open("/me") },
 			"a command": func() { w.oak.Circle().KeeperKey(t.Context(), "ada", open.password) },
@@ -77,7 +77,7 @@ func TestInheritance_CancelledBySignOfLife(t *testing.T) {
 			bert.confirmInheritance()
 			showSignOfLife()
 			t.Log(what)
-			zoe.open("/").wantText("@torch.ended.alive|from=ada|to=zoe").wantNoText("@torch.head.inherit.to")
+			zoe.open("/").wantText("@handover.ended.alive|from=ada|to=zoe").wantNoText("@handover.head.inherit.to")
 		}
 
 		zoe.claimInheritance()

@@ -25,7 +25,7 @@ func (p *Pages) renderOfferForm(q *page.Request, f *page.Form) error {
 	me := q.UserSession.Account
 	b, ok := requestedBox(q, s)
 	if !ok || b.Keeper.ID != me {
-		q.RedirectFlash("/keepers", page.Flash{IsError: true, Text: q.Translate("torch.no.not-yours")})
+		q.RedirectFlash("/keepers", page.Flash{IsError: true, Text: q.Translate("handover.no.not-yours")})
 		return nil
 	}
 	for _, m := range s.PendingTransfers {
@@ -37,14 +37,14 @@ func (p *Pages) renderOfferForm(q *page.Request, f *page.Form) error {
 	k, _ := s.FindKeeper(me)
 	body := boxOfferBody{signingBlocker: p.findSigningBlocker(q, s, handover.KindHandover), Box: b, BoxLocation: q.Translator.FormatBoxAndHouse(b.Name, b.HouseName), IsKeepersOnlyBox: len(k.Boxes) == 1}
 	body.CandidateKeepers = slices.DeleteFunc(s.Users, func(p handover.User) bool { return p.ID == me })
-	return q.Render("keepers-hand", page.Page{Title: q.Translate("torch.hand"), ActiveTab: "more", Form: f, Body: body})
+	return q.Render("keepers-hand", page.Page{Title: q.Translate("handover.hand"), ActiveTab: "more", Form: f, Body: body})
 }
 
 // handleOfferBox offers to make the user who was selected in the form the new keeper of a box.
 func (p *Pages) handleOfferBox(q *page.Request, f *page.Form, s handover.State) error {
 	i := slices.IndexFunc(s.Users, func(p handover.User) bool { return p.LoginName == f.Get("taker") })
 	if i < 0 {
-		f.AddError("taker", "need.taker")
+		f.AddError("taker", "required.taker")
 	}
 	if !f.Require("password") || i < 0 {
 		return p.renderOfferForm(q, f)
@@ -52,7 +52,7 @@ func (p *Pages) handleOfferBox(q *page.Request, f *page.Form, s handover.State) 
 	if _, err := p.HandoverManager.OfferBox(q.R.Context(), q.UserSession.Account, ident.BoxID(f.Get("box")), s.Users[i].ID, f.Get("password")); err != nil {
 		return renderFormError(q, f, err, p.renderOfferForm)
 	}
-	return q.RedirectWithMessage("/keepers", q.Translate("torch.hand.done", "to", s.Users[i].Name))
+	return q.RedirectWithMessage("/keepers", q.Translate("handover.hand.done", "to", s.Users[i].Name))
 }
 
 // inheritBody is the template data of the page on which a user claims a box as the heir of its
@@ -85,7 +85,7 @@ func (p *Pages) renderInheritForm(q *page.Request, f *page.Form) error {
 		}
 	}
 	body.ConfirmingKeeperNames, body.TwoSignaturesSuffice = handover.FormatUserNames(q.Translator, others), len(others) > 2
-	return q.Render("keepers-inherit", page.Page{Title: q.Translate("torch.inherit"), ActiveTab: "more", Form: f, Body: body})
+	return q.Render("keepers-inherit", page.Page{Title: q.Translate("handover.inherit"), ActiveTab: "more", Form: f, Body: body})
 }
 
 func (p *Pages) handleClaimInheritance(q *page.Request, f *page.Form) error {
@@ -95,5 +95,5 @@ func (p *Pages) handleClaimInheritance(q *page.Request, f *page.Form) error {
 	if _, err := p.HandoverManager.ClaimInheritance(q.R.Context(), q.UserSession.Account, ident.BoxID(f.Get("box")), f.Get("password")); err != nil {
 		return renderFormError(q, f, err, p.renderInheritForm)
 	}
-	return q.RedirectWithMessage("/keepers", q.Translate("torch.signed"))
+	return q.RedirectWithMessage("/keepers", q.Translate("handover.signed"))
 }

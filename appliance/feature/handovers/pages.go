@@ -92,7 +92,7 @@ func (p *Pages) actionCards(q *page.Request, _ status.Report) (list []page.Actio
 	}
 	for _, o := range s.RecentInheritanceOutcomes {
 		if (isKeeper || o.To.ID == me || o.From.ID == me) && (o.By.ID != me || o.By == o.From) {
-			c := page.ActionCard{Key: "inheritance " + string(o.From.ID) + " " + o.At.UTC().String(), ButtonPath: "/keepers", ButtonLabel: q.Translate("torch.look")}
+			c := page.ActionCard{Key: "inheritance " + string(o.From.ID) + " " + o.At.UTC().String(), ButtonPath: "/keepers", ButtonLabel: q.Translate("handover.look")}
 			c.Heading, c.Text = o.Describe(q.Translator, me)
 			list = append(list, c)
 		}
@@ -102,9 +102,9 @@ func (p *Pages) actionCards(q *page.Request, _ status.Report) (list []page.Actio
 
 func transferCard(q *page.Request, m handover.PendingTransfer) page.ActionCard {
 	me := q.UserSession.Account
-	c := page.ActionCard{Key: "keeper " + m.ID, Heading: m.Heading(q.Translator, me), Text: m.DescribeProgress(q.Translator, me, q.Now()), ButtonPath: transferPath(m), ButtonLabel: q.Translate("torch.look")}
+	c := page.ActionCard{Key: "keeper " + m.ID, Heading: m.Heading(q.Translator, me), Text: m.DescribeProgress(q.Translator, me, q.Now()), ButtonPath: transferPath(m), ButtonLabel: q.Translate("handover.look")}
 	if m.NeedsSignatureFrom(me) {
-		c.ButtonLabel = q.Translate("deed.answer")
+		c.ButtonLabel = q.Translate("action-card.answer")
 	}
 	if !m.InheritanceDueAt.IsZero() {
 		c.Key += " waits" // once all have signed a request to inherit a box, a new Key makes apps notify their users again
@@ -146,7 +146,7 @@ func (p *Pages) handleKeeperList(q *page.Request) error {
 	for _, k := range s.Keepers {
 		body.Keepers = append(body.Keepers, newKeeperRow(q, k))
 	}
-	return q.Render("keepers", page.Page{Title: q.Translate("torch.title"), ActiveTab: "more", Body: body, ExtraStylesheet: "keepers.css"})
+	return q.Render("keepers", page.Page{Title: q.Translate("handover.title"), ActiveTab: "more", Body: body, ExtraStylesheet: "keepers.css"})
 }
 
 func newKeeperRow(q *page.Request, k handover.Keeper) keeperRow {
@@ -155,11 +155,11 @@ func newKeeperRow(q *page.Request, k handover.Keeper) keeperRow {
 		switch box := "?box=" + url.QueryEscape(string(b.ID)); {
 		case b.IsUnclaimedGift:
 		case row.IsCurrentUser && len(k.Boxes) == 1:
-			row.Links = append(row.Links, actionLink{"/keepers/hand" + box, q.Translate("torch.hand")})
+			row.Links = append(row.Links, actionLink{"/keepers/hand" + box, q.Translate("handover.hand")})
 		case row.IsCurrentUser:
-			row.Links = append(row.Links, actionLink{"/keepers/hand" + box, q.Translate("torch.hand.title", "box", b.Name)})
+			row.Links = append(row.Links, actionLink{"/keepers/hand" + box, q.Translate("handover.hand.title", "box", b.Name)})
 		case row.Links == nil: // one link is enough, because an heir inherits all of this keeper's boxes
-			row.Links = []actionLink{{"/keepers/inherit" + box, q.Translate("torch.inherit")}}
+			row.Links = []actionLink{{"/keepers/inherit" + box, q.Translate("handover.inherit")}}
 		}
 	}
 	return row

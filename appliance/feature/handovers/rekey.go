@@ -29,21 +29,21 @@ func describeNextRekeyStep(q *page.Request, s handover.State, k handover.Keeper)
 	args := []any{"place", handover.FormatBoxes(q.Translator, own), "helper", w.PasswordResetHelper.Name, "n", len(w.ConfirmingKeepers), "names", handover.FormatUserNames(q.Translator, w.ConfirmingKeepers)}
 	switch {
 	case w.Step == handover.StepUpdateBoxes:
-		return q.Translate("torch.next.update") + " " + s.DescribeOutdatedBoxes(q.Translator)
+		return q.Translate("handover.next.update") + " " + s.DescribeOutdatedBoxes(q.Translator)
 	case w.Step == handover.StepResetPasswordAgain && w.PasswordResetHelper.ID != "":
-		return q.Translate("torch.next.helped", args...)
+		return q.Translate("handover.next.helped", args...)
 	case w.Step == handover.StepResetPasswordAgain:
-		return q.Translate("torch.next.unknown", args...)
+		return q.Translate("handover.next.unknown", args...)
 	case w.Step == handover.StepAwaitConfirmation && w.NoKeeperCanConfirm:
-		return q.Translate("torch.waits.wordless")
+		return q.Translate("handover.waits.wordless")
 	case w.Step == handover.StepAwaitConfirmation:
-		return q.Translate("torch.next.waits", args...)
+		return q.Translate("handover.next.waits", args...)
 	case !isKeeperOfThisBox(q, s):
-		return q.Translate("torch.next.go", args...)
+		return q.Translate("handover.next.go", args...)
 	case w.Step == handover.StepRequestRekey:
-		return q.Translate("torch.next.ask")
+		return q.Translate("handover.next.ask")
 	}
-	return q.Translate("torch.next.code")
+	return q.Translate("handover.next.code")
 }
 
 // isKeeperOfThisBox reports whether the current user is the keeper of this box.
@@ -53,9 +53,9 @@ func isKeeperOfThisBox(q *page.Request, s handover.State) bool {
 }
 
 func rekeyCard(q *page.Request, s handover.State, k handover.Keeper) page.ActionCard {
-	c := page.ActionCard{Key: "word " + string(k.KeyStatus.Step), Heading: q.Translate("torch.word.head"), Text: describeNextRekeyStep(q, s, k), ButtonPath: "/keepers/word", ButtonLabel: q.Translate("torch.word")}
+	c := page.ActionCard{Key: "word " + string(k.KeyStatus.Step), Heading: q.Translate("handover.word.head"), Text: describeNextRekeyStep(q, s, k), ButtonPath: "/keepers/word", ButtonLabel: q.Translate("handover.word")}
 	if k.KeyStatus.Step == handover.StepAwaitConfirmation || k.KeyStatus.Step == handover.StepUpdateBoxes {
-		c.ButtonLabel = q.Translate("torch.look")
+		c.ButtonLabel = q.Translate("handover.look")
 	}
 	return c
 }
@@ -75,22 +75,22 @@ func (p *Pages) renderRekeyPage(q *page.Request, f *page.Form) error {
 	canRequest := w.Step == handover.StepProvePresenceAtBox || w.Step == handover.StepRequestRekey
 	body.ShowForm = canRequest && isKeeperOfThisBox(q, s)
 	if canRequest && len(w.ConfirmingKeepers) > 0 {
-		body.RequiredConfirmersText = q.Translate("torch.word.then", "n", len(w.ConfirmingKeepers), "names", handover.FormatUserNames(q.Translator, w.ConfirmingKeepers))
+		body.RequiredConfirmersText = q.Translate("handover.word.then", "n", len(w.ConfirmingKeepers), "names", handover.FormatUserNames(q.Translator, w.ConfirmingKeepers))
 	}
 	switch {
 	case body.NeedsPresenceCode && body.ShowForm && p.IsPresenceCodeShownInTerminal:
-		body.IsPresenceCodeShownInTerminal, body.NextStepText, body.OptionalPasswordResetHeading = true, q.Translate("torch.next.terminal"), q.Translate("torch.word.other")
+		body.IsPresenceCodeShownInTerminal, body.NextStepText, body.OptionalPasswordResetHeading = true, q.Translate("handover.next.terminal"), q.Translate("handover.word.other")
 	case w.Step == handover.StepProvePresenceAtBox:
-		body.OptionalPasswordResetHeading = q.Translate("torch.word.blind")
+		body.OptionalPasswordResetHeading = q.Translate("handover.word.blind")
 	case w.Step == handover.StepAwaitConfirmation && w.PasswordResetHelper.ID != "":
-		body.OptionalPasswordResetHeading = q.Translate("torch.word.nobody")
+		body.OptionalPasswordResetHeading = q.Translate("handover.word.nobody")
 	}
 	for _, m := range s.PendingTransfers {
 		if m.Kind == handover.KindRekey && m.NewKeeper.ID == k.ID {
 			body.PendingTransferID = m.ID
 		}
 	}
-	return q.Render("keepers-word", page.Page{Title: q.Translate("torch.word"), ActiveTab: "more", Form: f, Body: body})
+	return q.Render("keepers-word", page.Page{Title: q.Translate("handover.word"), ActiveTab: "more", Form: f, Body: body})
 }
 
 func (p *Pages) handleRequestRekey(q *page.Request, f *page.Form, s handover.State) error {
@@ -105,7 +105,7 @@ func (p *Pages) handleRequestRekey(q *page.Request, f *page.Form, s handover.Sta
 	if byCode {
 		switch err := p.CodeChecker.Check(q.R.Context(), f.Get("code")); {
 		case p.IsPresenceCodeShownInTerminal && errors.Is(err, page.ErrWrongClaimCode):
-			f.AddError("code", "torch.word.wrong", "command", q.Translate("torch.word.linux.line"))
+			f.AddError("code", "handover.word.wrong", "command", q.Translate("handover.word.linux.line"))
 			return p.renderRekeyPage(q, f)
 		case err != nil:
 			return renderFormError(q, f, err, p.renderRekeyPage)
@@ -116,9 +116,9 @@ func (p *Pages) handleRequestRekey(q *page.Request, f *page.Form, s handover.Sta
 	case err != nil:
 		return renderFormError(q, f, err, p.renderRekeyPage)
 	case remaining > 0:
-		q.RedirectFlash("/keepers/word", page.Flash{Text: q.Translate("torch.signed")})
+		q.RedirectFlash("/keepers/word", page.Flash{Text: q.Translate("handover.signed")})
 	default:
-		q.RedirectFlash("/keepers", page.Flash{Text: q.Translate("torch.no.counts")})
+		q.RedirectFlash("/keepers", page.Flash{Text: q.Translate("handover.no.counts")})
 	}
 	return nil
 }

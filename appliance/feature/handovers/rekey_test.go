@@ -14,7 +14,7 @@ import (
 	"redhen/provision/testtier"
 )
 
-const cannotSignText = "@torch.word.head"
+const cannotSignText = "@handover.word.head"
 
 // In a circle of three keepers, one keeper loses their signing key in a password reset, and then
 // the house of another is destroyed. The first keeper must be able to get a new key, so that enough
@@ -23,39 +23,39 @@ func TestRekey_AllowsDeclaringHouseLost(t *testing.T) {
 	runInCircle(t, 3, func(t *testing.T, w *testEnv) {
 		bert, carl := w.logIn("bert", w.mill), w.logIn("carl", w.mill)
 		ada := bert.helpResetPassword("ada").wantText(cannotSignText, "go to oak at Oak Street")
-		ada.open("/circle/help?who=carl").wantText("@torch.help.wordless").wantNoText("@help.button")
+		ada.open("/circle/help?who=carl").wantText("@handover.help.wordless").wantNoText("@help.button")
 		ada.post("/circle/help", "who", "carl", "password", ada.password).wantNoText("/reset/")
 		bert.open("/circle/part?box=hill").wantText("ada can’t confirm because their password was reset")
 		w.hill.Destroy()
 		time.Sleep(20 * time.Second)
 
 		gone := "/circle/gone?box=hill"
-		carl.open(gone).wantText("@signs.others", "@signs.can|names=bert").wantNoText("@clear.text", "@gone.signs", "@torch.hand.reads")
+		carl.open(gone).wantText("@signatures.others", "@signatures.can|names=bert").wantNoText("@not-secure.text", "@gone.signs", "@handover.hand.reads")
 		bert.open(gone).wantText("including you", "Ask ada to log in").submitWithPassword("Report as lost", "confirm", "Hill Top").wantText("1 more keeper needs to confirm")
-		bert.open(gone).wantText("@torch.signed").wantNoText("@gone.signs.one")
-		ada.open("/").wantNoText("@deed.needs.one")
-		ada.open(gone).wantText("@signs.not-you").wantNoText("@clear.text", "@gone.signs", "@torch.hand.reads", "@gone.signs.one")
+		bert.open(gone).wantText("@handover.signed").wantNoText("@gone.signs.one")
+		ada.open("/").wantNoText("@action-card.needs.one")
+		ada.open(gone).wantText("@signatures.not-you").wantNoText("@not-secure.text", "@gone.signs", "@handover.hand.reads", "@gone.signs.one")
 
 		// To request a new signing key, ada must enter a code that proves that she is at her box.
 		// Bert helped to reset her password and may know it, so the password alone must neither
 		// reveal that code nor start the request.
 		code := handoverManagerOf(w.oak).PresenceCode()
-		ada.clickLink("@torch.word").wantText("go to oak").wantNoText("@torch.word.button")
-		ada.post("/keepers/word", "code", code, "password", ada.password).wantNoText("@torch.signed", "@signs.signed")
-		ada.moveTo(w.oak).open("/box").wantText(cannotSignText).clickLink("@torch.word").wantNoText(code)
+		ada.clickLink("@handover.word").wantText("go to oak").wantNoText("@handover.word.button")
+		ada.post("/keepers/word", "code", code, "password", ada.password).wantNoText("@handover.signed", "@signatures.signed")
+		ada.moveTo(w.oak).open("/box").wantText(cannotSignText).clickLink("@handover.word").wantNoText(code)
 		for _, path := range []string{"/v1/box", "/v1/keepers/code"} {
 			ada.sendWithBasicAuth("GET", path)
 			ada.wantNoText(code)
 		}
-		ada.open("/keepers/word").wantText("@torch.next.terminal").wantNoText("@hint.code", "@hint.code.fresh", "@torch.word.code")
-		ada.submitWithPassword("@torch.word.button", "code", "00000000").wantText("Wrong code. Enter the code shown by “sudo redhen keeper code”")
-		ada.submitWithPassword("@torch.word.button", "code", code[:4]+" "+code[4:]).wantText("Call carl")
+		ada.open("/keepers/word").wantText("@handover.next.terminal").wantNoText("@hint.code", "@hint.code.fresh", "@handover.word.code")
+		ada.submitWithPassword("@handover.word.button", "code", "00000000").wantText("Wrong code. Enter the code shown by “sudo redhen keeper code”")
+		ada.submitWithPassword("@handover.word.button", "code", code[:4]+" "+code[4:]).wantText("Call carl")
 
-		bert.open("/").wantNoText("@torch.head.regain")
+		bert.open("/").wantNoText("@handover.head.regain")
 		bert.post("/keepers/matter", "which", w.pendingTransferID(w.mill), "password", bert.password).wantText("so another keeper needs to confirm")
-		carl.open("/").wantText("ada has a new password").clickLink("Review").wantText("@torch.ask.regain.helped|helper=bert").submitWithPassword("Yes, it’s ada").wantText("@torch.done.regain")
+		carl.open("/").wantText("ada has a new password").clickLink("Review").wantText("@handover.ask.regain.helped|helper=bert").submitWithPassword("Yes, it’s ada").wantText("@handover.done.regain")
 
-		ada.open("/").wantNoText(cannotSignText).clickLink("@deed.answer").wantText("@gone.signs.one").submitWithPassword("@gone.button", "confirm", "Hill Top").wantText("@gone.done|box=hill")
+		ada.open("/").wantNoText(cannotSignText).clickLink("@action-card.answer").wantText("@gone.signs.one").submitWithPassword("@gone.button", "confirm", "Hill Top").wantText("@gone.done|box=hill")
 	})
 }
 
@@ -63,31 +63,31 @@ func TestRekey_HelperCannotConfirmWithTwoKeepers(t *testing.T) {
 	testtier.LongOnly(t)
 	runInCircle(t, 2, func(t *testing.T, w *testEnv) {
 		bert := w.logIn("bert", w.mill)
-		bert.open("/circle/help?who=ada").wantText("@torch.help.two")
-		ada := bert.helpResetPassword("ada").moveTo(w.oak).open("/").clickLink("@torch.word").wantText("@torch.next.helped|helper=bert", "redhen-reset.txt", "account password ada --reset")
-		ada.post("/keepers/word", "password", ada.password).wantNoText("@torch.signed", "@signs.signed")
+		bert.open("/circle/help?who=ada").wantText("@handover.help.two")
+		ada := bert.helpResetPassword("ada").moveTo(w.oak).open("/").clickLink("@handover.word").wantText("@handover.next.helped|helper=bert", "redhen-reset.txt", "account password ada --reset")
+		ada.post("/keepers/word", "password", ada.password).wantNoText("@handover.signed", "@signatures.signed")
 
 		// The circle must still record that bert helped to reset ada's password, even after she
 		// changes the password and after it is reset at bert's own box.
-		ada.open("/me").submit("@me.password.button", "old-password", ada.password, "password", "yet another one").open("/").wantText("@torch.next.helped|helper=bert")
-		w.resetPasswordAt(w.mill, "ada").wantText("@torch.next.helped|helper=bert")
+		ada.open("/me").submit("@me.password.button", "old-password", ada.password, "password", "yet another one").open("/").wantText("@handover.next.helped|helper=bert")
+		w.resetPasswordAt(w.mill, "ada").wantText("@handover.next.helped|helper=bert")
 		if code := handoverManagerOf(w.oak).PresenceCode(); code != "" {
 			t.Errorf("the box shows %q, which leads nowhere", code)
 		}
 
 		ada = w.resetPasswordAt(w.oak, "ada").wantText("Call bert")
-		bert.open("/").clickLink("Review").wantText("@torch.ask.regain.box").submit("Decline")
-		ada.open("/").clickLink("@torch.word").wantNoText("@field.code", "@receive.code").submitWithPassword("@torch.word.button")
+		bert.open("/").clickLink("Review").wantText("@handover.ask.regain.box").submit("Decline")
+		ada.open("/").clickLink("@handover.word").wantNoText("@field.code", "@receive.code").submitWithPassword("@handover.word.button")
 		bert.open("/").clickLink("Review").submitWithPassword("Yes, it’s ada")
 		ada.open("/").wantNoText(cannotSignText)
 
 		// Both keepers reset their passwords and so lose their signing keys. Each can confirm the
 		// other's request for a new key only at a box of their own.
 		ada, bert = w.resetPasswordAt(w.oak, "ada"), w.resetPasswordAt(w.mill, "bert")
-		bert.moveTo(w.oak).open("/").clickLink("Review").wantText("@torch.no.own-box").wantNoText("Yes, it’s ada")
-		bert.moveTo(w.mill).open("/").clickLink("Review").submitWithPassword("Yes, it’s ada").wantText("@torch.done.regain")
-		ada.open("/").wantNoText(cannotSignText).clickLink("@deed.answer").submitWithPassword("Yes, it’s bert")
-		bert.open("/keepers").wantNoText("@torch.cannot", "@torch.word.head")
+		bert.moveTo(w.oak).open("/").clickLink("Review").wantText("@handover.no.own-box").wantNoText("Yes, it’s ada")
+		bert.moveTo(w.mill).open("/").clickLink("Review").submitWithPassword("Yes, it’s ada").wantText("@handover.done.regain")
+		ada.open("/").wantNoText(cannotSignText).clickLink("@action-card.answer").submitWithPassword("Yes, it’s bert")
+		bert.open("/keepers").wantNoText("@handover.cannot", "@handover.word.head")
 
 		// Ada loses her signing key again, and then bert's house is destroyed, so too few houses
 		// are left to commit a new key for her. Bert must therefore sign in her place that the
@@ -95,17 +95,17 @@ func TestRekey_HelperCannotConfirmWithTwoKeepers(t *testing.T) {
 		ada = bert.helpResetPassword("ada").moveTo(w.oak)
 		w.mill.Destroy()
 		time.Sleep(30 * time.Second)
-		ada.open("/circle/takeover").wantText("@signs.instead.head", "lost: bert.")
+		ada.open("/circle/takeover").wantText("@signatures.instead.head", "lost: bert.")
 		w.logIn("zoe", w.oak).post("/circle/takeover", "house1", "Mill Lane", "password", appliancetest.PasswordFor("zoe")).wantNoText("@takeover.done")
-		bert.moveTo(w.oak).open("/circle/takeover").wantText("@signs.instead").submitWithPassword("Report as lost", "house1", "Mill Lane").wantText("The circle is now running without Mill Lane.")
-		ada.open("/keepers/word").submitWithPassword("@torch.word.button", "code", handoverManagerOf(w.oak).PresenceCode()).wantText("@torch.no.counts")
+		bert.moveTo(w.oak).open("/circle/takeover").wantText("@signatures.instead").submitWithPassword("Report as lost", "house1", "Mill Lane").wantText("The circle is now running without Mill Lane.")
+		ada.open("/keepers/word").submitWithPassword("@handover.word.button", "code", handoverManagerOf(w.oak).PresenceCode()).wantText("@handover.no.counts")
 	})
 }
 
 func TestRekey_OnlyKeeperNeedsNoConfirmation(t *testing.T) {
 	testtier.LongOnly(t)
 	runInCircle(t, 1, func(t *testing.T, w *testEnv) {
-		w.resetPasswordAt(w.oak, "ada").wantNoText(cannotSignText).open("/circle/log").wantText("@diary.box-rekeyed|keeper=ada|place=oak at Oak Street")
+		w.resetPasswordAt(w.oak, "ada").wantNoText(cannotSignText).open("/circle/log").wantText("@eventlog.box-rekeyed|keeper=ada|place=oak at Oak Street")
 	})
 }
 
@@ -114,15 +114,15 @@ func TestRekey_ResetLinksGiveHelperNoSecondSignature(t *testing.T) {
 	runInCircle(t, 3, func(t *testing.T, w *testEnv) {
 		bert := w.logIn("bert", w.mill)
 		ada, carl := bert.helpResetPassword("ada"), bert.helpResetPassword("carl") // bert knows both passwords and visits both boxes
-		ada.moveTo(w.oak).open("/keepers/word").submitWithPassword("@torch.word.button", "code", handoverManagerOf(w.oak).PresenceCode()).wantText("@torch.waits.wordless")
-		carl.moveTo(w.hill).post("/keepers/matter", "which", w.pendingTransferID(w.oak), "password", carl.password).wantText("@torch.no.not-asked")
-		ada.post("/keepers/hand", "box", string(w.oak.ID()), "taker", "zoe", "password", ada.password).wantText("@torch.no.word")
-		bert.open("/keepers/hand").submitWithPassword("@torch.hand", "taker", "carl").wantText("carl can’t confirm because their password was reset")
+		ada.moveTo(w.oak).open("/keepers/word").submitWithPassword("@handover.word.button", "code", handoverManagerOf(w.oak).PresenceCode()).wantText("@handover.waits.wordless")
+		carl.moveTo(w.hill).post("/keepers/matter", "which", w.pendingTransferID(w.oak), "password", carl.password).wantText("@handover.no.not-asked")
+		ada.post("/keepers/hand", "box", string(w.oak.ID()), "taker", "zoe", "password", ada.password).wantText("@handover.no.word")
+		bert.open("/keepers/hand").submitWithPassword("@handover.hand", "taker", "carl").wantText("carl can’t confirm because their password was reset")
 
 		// Carl has lost his signing key. His box can still reset ada's password, but such a reset
 		// must not let her request a new signing key.
-		w.resetPasswordAt(w.hill, "ada").wantText("@torch.next.unknown")
-		bert.open("/keepers").wantNoText("@torch.head.regain")
+		w.resetPasswordAt(w.hill, "ada").wantText("@handover.next.unknown")
+		bert.open("/keepers").wantNoText("@handover.head.regain")
 	})
 }
 
@@ -133,7 +133,7 @@ func TestRekey_KeeperOfLostBoxJoinsWithNewPassword(t *testing.T) {
 		carl := ada.helpResetPassword("carl")
 		w.hill.Destroy()
 		time.Sleep(20 * time.Second)
-		carl.open("/keepers/word").wantText("@torch.word.burnt")
+		carl.open("/keepers/word").wantText("@handover.word.burnt")
 		for _, p := range []*browserUser{ada, bert} {
 			p.open("/circle/gone?box=hill").submitWithPassword("Report as lost", "confirm", "Hill Top")
 		}

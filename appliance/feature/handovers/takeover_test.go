@@ -29,17 +29,17 @@ func TestInherit_CardPasswordLetsAnHeirTakeOver(t *testing.T) {
 				mill.WriteSDCardFile("redhen-reset.txt", []byte("password: "+cardPassword+"\r\n"))
 				mill.Start()
 				time.Sleep(time.Minute)
-				form, own, password := mill.NewBrowser().Get("/login").Click("@survivor.link"), []string(nil), cardPassword
-				form.WantText("@brief.away")
+				form, own, password := mill.NewBrowser().Get("/login").Click("@last-box.link"), []string(nil), cardPassword
+				form.WantText("@takeover-summary.away")
 				mill.NewBrowser().Get("/forgot").WantText("redhen takeover --inherit")
 				if heir == "robin" {
 					password = appliancetest.PasswordFor(heir)
 					own = []string{"login", " Robin ", "password", password}
-					form.Submit("@survivor.button", "lost", "yes", "card-password", cardPassword, "login", heir, "password", "not robin's").WantStatus(http.StatusUnprocessableEntity)
+					form.Submit("@last-box.button", "lost", "yes", "card-password", cardPassword, "login", heir, "password", "not robin's").WantStatus(http.StatusUnprocessableEntity)
 				}
-				form.Submit("@survivor.button", append(own, "lost", "yes", "card-password", "a guess")...).WantText("@survivor.wrong")
-				form.Submit("@survivor.button", append(own, "card-password", cardPassword)...).WantText("@survivor.confirm")
-				form.Submit("@survivor.button", append(own, "lost", "yes", "card-password", cardPassword)...).WantText("@survivor.done")
+				form.Submit("@last-box.button", append(own, "lost", "yes", "card-password", "a guess")...).WantText("@last-box.wrong")
+				form.Submit("@last-box.button", append(own, "card-password", cardPassword)...).WantText("@last-box.confirm")
+				form.Submit("@last-box.button", append(own, "lost", "yes", "card-password", cardPassword)...).WantText("@last-box.done")
 
 				mill.Stop()
 				mill.Start()

@@ -21,7 +21,7 @@ func (p *Pages) renderTransfer(q *page.Request, f *page.Form) error {
 	}
 	m, ok := s.FindTransfer(q.R.FormValue("which"))
 	if !ok {
-		return q.RedirectWithMessage("/keepers", q.Translate("torch.no.over"))
+		return q.RedirectWithMessage("/keepers", q.Translate("handover.no.over"))
 	}
 	me := q.UserSession.Account
 	body := transferBody{ID: m.ID, Heading: m.Heading(q.Translator, me), ProgressText: m.DescribeProgress(q.Translator, me, q.Now()), SignedBy: handover.FormatUserNames(q.Translator, m.SignedBy)}
@@ -29,13 +29,13 @@ func (p *Pages) renderTransfer(q *page.Request, f *page.Form) error {
 	case m.NeedsSignatureFrom(me):
 		body.signingBlocker = p.findSigningBlocker(q, s, m.Kind)
 		body.Warnings, body.SignLabel = signingPrompt(q, m)
-		body.CancelLabel = q.Translate("torch.say-no")
+		body.CancelLabel = q.Translate("handover.say-no")
 	case m.PasswordResetHelper.ID == me:
-		body.Warnings = []string{q.Translate("torch.no.helper", "name", m.NewKeeper.Name)}
+		body.Warnings = []string{q.Translate("handover.no.helper", "name", m.NewKeeper.Name)}
 	case s.IsInvolved(m, me):
-		body.CancelLabel = q.Translate("torch.take-back")
+		body.CancelLabel = q.Translate("handover.take-back")
 	}
-	return q.Render("keepers-matter", page.Page{Title: q.Translate("torch.title"), ActiveTab: "more", Form: f, Body: body, ExtraStylesheet: "keepers.css"})
+	return q.Render("keepers-matter", page.Page{Title: q.Translate("handover.title"), ActiveTab: "more", Form: f, Body: body, ExtraStylesheet: "keepers.css"})
 }
 
 // signingPrompt returns what the current user should know before signing m, a pending transfer of a
@@ -44,17 +44,17 @@ func signingPrompt(q *page.Request, m handover.PendingTransfer) (warnings []stri
 	args := []any{"from", m.OldKeeper.Name, "to", m.NewKeeper.Name, "helper", m.PasswordResetHelper.Name}
 	switch {
 	case m.NewKeeper.ID == q.UserSession.Account:
-		return []string{q.Translate("torch.ask.take"), q.Translate("torch.ask.take.files")}, q.Translate("torch.yes.take")
+		return []string{q.Translate("handover.ask.take"), q.Translate("handover.ask.take.files")}, q.Translate("handover.yes.take")
 	case m.Kind == handover.KindHandover:
-		return []string{q.Translate("torch.hand.reads")}, q.Translate("torch.hand")
+		return []string{q.Translate("handover.hand.reads")}, q.Translate("handover.hand")
 	case m.Kind == handover.KindInheritance:
-		return []string{q.Translate("torch.ask.inherit", args...), q.Translate("torch.ask.inherit.then", args...)}, q.Translate("torch.yes.inherit")
+		return []string{q.Translate("handover.ask.inherit", args...), q.Translate("handover.ask.inherit.then", args...)}, q.Translate("handover.yes.inherit")
 	}
-	how := q.Translate("torch.ask.regain.box", args...)
+	how := q.Translate("handover.ask.regain.box", args...)
 	if m.PasswordResetHelper.ID != "" {
-		how = q.Translate("torch.ask.regain.helped", args...)
+		how = q.Translate("handover.ask.regain.helped", args...)
 	}
-	return []string{q.Translate("torch.ask.regain", args...), how}, q.Translate("torch.yes.regain", args...)
+	return []string{q.Translate("handover.ask.regain", args...), how}, q.Translate("handover.yes.regain", args...)
 }
 
 func (p *Pages) handleSignTransfer(q *page.Request, f *page.Form, s handover.State) error {
@@ -66,13 +66,13 @@ func (p *Pages) handleSignTransfer(q *page.Request, f *page.Form, s handover.Sta
 	if err != nil {
 		return renderFormError(q, f, err, p.renderTransfer)
 	}
-	n := page.Flash{Text: q.Translate("torch.signed")}
+	n := page.Flash{Text: q.Translate("handover.signed")}
 	switch args := []any{"to", m.NewKeeper.Name, "place", handover.FormatBoxes(q.Translator, m.Boxes)}; {
 	case remaining > 0 || m.Kind == handover.KindInheritance:
 	case m.Kind == handover.KindRekey:
-		n.Text = q.Translate("torch.done.regain", args...)
+		n.Text = q.Translate("handover.done.regain", args...)
 	case m.NewKeeper.ID == q.UserSession.Account:
-		n.Text, n.Details = q.Translate("torch.done.take", args...), []string{q.Translate("torch.done.take.next")}
+		n.Text, n.Details = q.Translate("handover.done.take", args...), []string{q.Translate("handover.done.take.next")}
 		if q.IsKeeperOfThisBox() {
 			n.Link, n.LinkText = "/box", q.Translate("box.title")
 		}
@@ -88,5 +88,5 @@ func (p *Pages) handleCancelTransfer(q *page.Request, f *page.Form, s handover.S
 	if err := p.HandoverManager.Cancel(q.R.Context(), q.UserSession.Account, f.Get("which")); err != nil {
 		return renderFormError(q, f, err, p.renderTransfer)
 	}
-	return q.RedirectWithMessage("/keepers", q.Translate("torch.done.end"))
+	return q.RedirectWithMessage("/keepers", q.Translate("handover.done.end"))
 }

@@ -70,9 +70,9 @@ func (p *Pages) buildDeclareLostBody(q *page.Request) (body declareLostBody, r s
 	body.TheftConsequences = body.RemovalPreview.ForTheft(q.Translator).DataLossText
 	if pet, ok := findPetition(r, found.Box.ID); ok {
 		body.Proposal = &removalProposal{pet.DeclaresStolen, pet.ReplacementBoxName}
-		key := "deed.gone.said"
+		key := "action-card.gone.said"
 		if pet.DeclaresStolen {
-			key, body.StatusText = "deed.stolen.said", body.RemovalPreview.ForTheft(q.Translator).StatusText
+			key, body.StatusText = "action-card.stolen.said", body.RemovalPreview.ForTheft(q.Translator).StatusText
 		}
 		body.SignedSoFarText, body.SignaturesNeeded = q.Translate(key, "by", q.Translator.JoinList(pet.SignedBy), "since", q.FormatTime(pet.Since)), pet.SignaturesNeeded
 	}

@@ -72,9 +72,9 @@ func (p *Pages) canTakeOver(q *page.Request) (referral page.Message, ok bool) {
 	case !needed:
 		return referral, q.IsKeeperOfThisBox()
 	case len(substitutes.All) == 0:
-		referral.Title, referral.Text = q.Translate("signs.instead.nobody.head"), q.Translate("signs.instead.nobody")
+		referral.Title, referral.Text = q.Translate("signatures.instead.nobody.head"), q.Translate("signatures.instead.nobody")
 	default:
-		referral.Title, referral.Text = q.Translate("signs.instead.head"), q.Translate("signs.instead.ask", "names", q.Translator.JoinList(substitutes.PendingSignerNames(true)))
+		referral.Title, referral.Text = q.Translate("signatures.instead.head"), q.Translate("signatures.instead.ask", "names", q.Translator.JoinList(substitutes.PendingSignerNames(true)))
 	}
 	return referral, substitutes.CanSign(q.UserSession.Account)
 }

@@ -94,7 +94,7 @@ func (p *Pages) renderMaintenancePage(q *page.Request, f *page.Form, failedForm 
 	}
 	progress, _ := p.retireJob.Snapshot()
 	body.IsRetiring, body.IsOnlyBox = progress.Running, p.Membership.IsOnlyMember()
-	return q.Render("care", page.Page{Title: q.Translate("care.title"), ActiveTab: "more", Form: f, Body: body, AutoUpdates: body.ScrubProgress.Running || body.DirectoryCheck.Running})
+	return q.Render("care", page.Page{Title: q.Translate("maintenance.title"), ActiveTab: "more", Form: f, Body: body, AutoUpdates: body.ScrubProgress.Running || body.DirectoryCheck.Running})
 }
 
 // currentScrubProgress returns the progress of the scrub, and a channel that is closed at its next
@@ -140,9 +140,9 @@ func (p *Pages) handleLiveScrub(q *page.Request) error {
 
 // handleSetPublicDHT enables or disables the use of public DHT peers.
 func (p *Pages) handleSetPublicDHT(q *page.Request, f *page.Form) error {
-	on, messageKey := f.Get("may") == "yes", "strangers.off"
+	on, messageKey := f.Get("may") == "yes", "public-directories.off"
 	if on {
-		messageKey = "strangers.on"
+		messageKey = "public-directories.on"
 	}
 	if err := page.Run(q, SetPublicDHT, api.ToggleRequest{On: on}); err != nil {
 		return err
@@ -205,7 +205,7 @@ func (p *Pages) handleConfirmNearbyBoxIsElsewhere(q *page.Request, f *page.Form)
 		if err != nil {
 			return err
 		}
-		return q.RedirectWithMessage("/box/care", q.Translate("same.done", "box", b.Name))
+		return q.RedirectWithMessage("/box/care", q.Translate("same-house.done", "box", b.Name))
 	}
 	q.Redirect("/box/care")
 	return nil
@@ -220,7 +220,7 @@ func (p *Pages) handleUploadUpdate(q *page.Request) error {
 	part, err := updateFilePart(q)
 	if err != nil {
 		f := q.NewForm()
-		f.FieldErrors["update"] = q.Translate("need.files")
+		f.FieldErrors["update"] = q.Translate("required.files")
 		return p.renderMaintenancePage(q, f, "update")
 	}
 	ctx, cancel := context.WithTimeout(q.R.Context(), updateInstallTimeout)

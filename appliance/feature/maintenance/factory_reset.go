@@ -52,8 +52,8 @@ func (p *Pages) FactoryReset(q *page.Request) error {
 	if err := p.FactoryResetter.FactoryReset(); err != nil {
 		return err
 	}
-	return q.Render("message", page.Page{Title: q.Translate("anew.done"), Body: page.Message{
-		Title: q.Translate("anew.done"), Text: q.Translate("anew.done.text"), Link: urlAfterReset(q.R.Host), LinkText: q.Translate("anew.done.link")}})
+	return q.Render("message", page.Page{Title: q.Translate("factory-reset.done"), Body: page.Message{
+		Title: q.Translate("factory-reset.done"), Text: q.Translate("factory-reset.done.text"), Link: urlAfterReset(q.R.Host), LinkText: q.Translate("factory-reset.done.link")}})
 }
 
 // urlAfterReset returns the URL at which the box serves its pages after a factory reset, which

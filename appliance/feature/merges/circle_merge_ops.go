@@ -83,12 +83,12 @@ func (s Merges) decide(name string, approve bool) error {
 	err := pair.ErrNoPendingJoin
 	switch {
 	case len(matches) > 1:
-		return i18n.Refusal("not-waiting", "marry.answer.ambiguous")
+		return i18n.Refusal("not-waiting", "merge.answer.ambiguous")
 	case len(matches) == 1:
 		err = s.Coordinator.ApproveOrRejectApplicant(matches[0].Box, approve)
 	}
 	if errors.Is(err, pair.ErrNoPendingJoin) {
-		return &i18n.Error{Key: "marry.answer.gone", StableCode: "not-waiting", Cause: err}
+		return &i18n.Error{Key: "merge.answer.gone", StableCode: "not-waiting", Cause: err}
 	}
 	return err
 }

@@ -48,8 +48,8 @@ func TestMerge_ResolvesNameConflictsAndKeepsData(t *testing.T) {
 		bert, invite := mill.LoggedInBrowser("bert"), oak.CreateTicket()
 		appliancetest.SendClientRequest(mill, "PUT", "/remote.php/dav/files/robin/pond.txt", "quack", appliancetest.BasicAuth("robin", phone))
 
-		bert.Get("/p").WantText("@marry.taken")
-		bert.PostForm("/circle/join", "ticket", mill.CreateTicket()).WantText("@marry.no.own")
+		bert.Get("/p").WantText("@merge.taken")
+		bert.PostForm("/circle/join", "ticket", mill.CreateTicket()).WantText("@merge.no.own")
 		bert.PostForm("/circle/join", "ticket", invite).WantText("Merge Ducks into Hens", "The merged circle will be called Hens", "Robin Duck will log in as robin2",
 			"The house Home will be renamed Home 2", "Keepers in their circle: The person ada")
 		bert.PostForm("/circle/join/ask", "ticket", invite, "password", "not his password").WantText("Merge Ducks into Hens")
@@ -120,7 +120,7 @@ func TestMerge_SurvivesPowerCuts(t *testing.T) {
 		if refusal, ok := errors.AsType[*circle.RefusedError](err); !ok || refusal.Code != circlestate.FrozenForMerge {
 			t.Errorf("an account while the records are closed: %v", err)
 		}
-		mill.LoggedInBrowser("bert").PostForm("/circle/joining/no").WantText("@marry.no.too-late", "Merging Ducks into Hens")
+		mill.LoggedInBrowser("bert").PostForm("/circle/joining/no").WantText("@merge.no.too-late", "Merging Ducks into Hens")
 		oak.Start()
 		mergestest.RestartIntoMergedCircle(w, mill, oak)
 		oak.WaitForFile("bert", "/meanwhile.txt", []byte("written while it waits"), 2*time.Minute)
@@ -142,7 +142,7 @@ func TestMerge_ExplainsObstaclesInPreview(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		previewMerge().WantText("@marry.no.too-many-people|most=100", "Nothing was changed")
+		previewMerge().WantText("@merge.no.too-many-people|most=100", "Nothing was changed")
 		oak.Stop()
 		previewMerge().WantText("isn’t responding")
 	})
@@ -172,7 +172,7 @@ func TestMerge_IsCanceledWhenApplicantIsDestroyed(t *testing.T) {
 		}
 		mill.Destroy()
 		w.WaitUntil("the merge is called off", 2*time.Minute, func() bool { return mergeCoordinatorOf(hill).Status().Stage == circlemerge.StageCancelled })
-		hill.LoggedInBrowser("carl").Get("/circle/joining").WantText("@marry.no.applicant-lost")
+		hill.LoggedInBrowser("carl").Get("/circle/joining").WantText("@merge.no.applicant-lost")
 		hill.AddAccount("late")
 	})
 }

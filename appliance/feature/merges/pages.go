@@ -56,7 +56,7 @@ func (p *Pages) handleMergeForm(q *page.Request) error {
 }
 
 func renderMergeForm(q *page.Request, f *page.Form) error {
-	return q.Render("marry", page.Page{Title: q.Translate("marry.title"), ActiveTab: "more", Form: f, Body: q.LocalBoxNames()})
+	return q.Render("marry", page.Page{Title: q.Translate("merge.title"), ActiveTab: "more", Form: f, Body: q.LocalBoxNames()})
 }
 
 // renderPreview shows what would change if this circle merged into the circle whose invitation
@@ -74,7 +74,7 @@ func (p *Pages) renderPreview(q *page.Request, f *page.Form) error {
 		ticketForm := q.NewFormWithValues(map[string]string{"ticket": f.Get("ticket")})
 		return q.RenderFormError(ticketForm, err, func(f *page.Form) error { return renderMergeForm(q, f) }, "ticket")
 	}
-	return q.Render("marry-brief", page.Page{Title: q.Translate("marry.title"), ActiveTab: "more", Form: f, Body: mergeProgressBody{Preview: &preview, TargetCircleName: preview.TargetCircleName}})
+	return q.Render("marry-brief", page.Page{Title: q.Translate("merge.title"), ActiveTab: "more", Form: f, Body: mergeProgressBody{Preview: &preview, TargetCircleName: preview.TargetCircleName}})
 }
 
 func (p *Pages) handleProposeMerge(q *page.Request, f *page.Form) error {
@@ -124,15 +124,15 @@ func handleDecideApplicant(q *page.Request, f *page.Form) error {
 	}
 	switch err := page.Run(q, op, MergeApplicantRequest{Circle: string(box)}); {
 	case q.IsUnconfirmed(err):
-		return q.RenderConfirmation(f, page.Confirmation{Title: q.Translate("marry.suitor.yes"), Text: q.Translate("admit.merge"), Button: q.Translate("admit.button"), CancelURL: "/invite/box"})
+		return q.RenderConfirmation(f, page.Confirmation{Title: q.Translate("merge.suitor.yes"), Text: q.Translate("admit.merge"), Button: q.Translate("admit.button"), CancelURL: "/invite/box"})
 	case errors.Is(err, pair.ErrNoPendingJoin):
 		q.RedirectFlash("/invite/box", q.JoinNoLongerPendingFlash(box))
 	case err != nil:
 		q.RedirectFlash("/invite/box", page.Flash{Text: q.ErrorMessage(err), IsError: true})
 	case approve:
-		q.RedirectFlash("/circle", page.Flash{Text: q.Translate("marry.answer.yes"), Details: []string{q.Translate("marry.answer.yes.text")}})
+		q.RedirectFlash("/circle", page.Flash{Text: q.Translate("merge.answer.yes"), Details: []string{q.Translate("merge.answer.yes.text")}})
 	default:
-		q.RedirectFlash("/invite/box", page.Flash{Text: q.Translate("marry.answer.no")})
+		q.RedirectFlash("/invite/box", page.Flash{Text: q.Translate("merge.answer.no")})
 	}
 	return nil
 }

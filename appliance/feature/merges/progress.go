@@ -62,7 +62,7 @@ func (p *Pages) renderProgressPage(q *page.Request, f *page.Form) error {
 	b, s := p.buildProgressBody(q)
 	if b.Heading == "" {
 		if l, ok := p.Coordinator.RecentLoginChange(q.UserSession.Account); ok { // a merge renamed the user's login, and this box was already in the target circle
-			return q.RedirectWithMessage("/me", q.Translate("marry.yours.text", "was", l.OldName, "now", l.NewName))
+			return q.RedirectWithMessage("/me", q.Translate("merge.yours.text", "was", l.OldName, "now", l.NewName))
 		}
 		q.Redirect("/circle")
 		return nil
@@ -74,7 +74,7 @@ func (p *Pages) renderProgressPage(q *page.Request, f *page.Form) error {
 		}
 		b.Preview, previewText.OtherApproversSentence = &previewText, "" // the status lines already say who else must approve
 	}
-	return q.Render("marry-joining", page.Page{Title: q.Translate("marry.title"), ActiveTab: "more", Form: f, Body: b, AutoUpdates: !b.NeedsConsent && !b.IsMerged && !b.IsCancelled})
+	return q.Render("marry-joining", page.Page{Title: q.Translate("merge.title"), ActiveTab: "more", Form: f, Body: b, AutoUpdates: !b.NeedsConsent && !b.IsMerged && !b.IsCancelled})
 }
 
 func (p *Pages) handleLiveProgress(q *page.Request) error {
@@ -95,7 +95,7 @@ func (p *Pages) handleConsent(q *page.Request, f *page.Form) error {
 	if err := page.Run(q, SignMerge, MergeRequest{TargetCircle: ident.CircleID(f.Get("into")), Password: f.Get("password")}); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
-	return q.RedirectWithMessage(mergeProgressPath, q.Translate("marry.agreed"))
+	return q.RedirectWithMessage(mergeProgressPath, q.Translate("merge.agreed"))
 }
 
 func handleCancelMerge(q *page.Request) error {
@@ -119,12 +119,12 @@ func (p *Pages) actionCards(q *page.Request, _ status.Report) (list []page.Actio
 		head, lines := p.Coordinator.DescribeStatus(q.Translator, s, q.UserSession.Account)
 		card := page.ActionCard{Key: fmt.Sprint("engaged ", s.PendingMerge.StartedAt, s.PendingRejoin != nil), Heading: head, Text: lines[0], ButtonPath: mergeProgressPath, ButtonLabel: viewLabel}
 		if needsConsentFrom(s, q.UserSession.Account) && s.PendingRejoin == nil {
-			card.Text, card.ButtonLabel = q.Translate("marry.call"), q.Translate("deed.answer")
+			card.Text, card.ButtonLabel = q.Translate("merge.call"), q.Translate("action-card.answer")
 		}
 		list = append(list, card)
 	}
 	if l, ok := p.Coordinator.RecentLoginChange(q.UserSession.Account); ok {
-		list = append(list, page.ActionCard{Key: "login " + l.NewName, Heading: q.Translate("marry.yours", "now", l.NewName), Text: q.Translate("marry.yours.text", "was", l.OldName, "now", l.NewName), ButtonPath: "/me", ButtonLabel: q.Translate("marry.yours.link")})
+		list = append(list, page.ActionCard{Key: "login " + l.NewName, Heading: q.Translate("merge.yours", "now", l.NewName), Text: q.Translate("merge.yours.text", "was", l.OldName, "now", l.NewName), ButtonPath: "/me", ButtonLabel: q.Translate("merge.yours.link")})
 	}
 	return append(list, postMergeCards(q, p.Coordinator.NoticeFor(q.UserSession.Account))...)
 }
@@ -133,10 +133,10 @@ func (p *Pages) actionCards(q *page.Request, _ status.Report) (list []page.Actio
 func postMergeCards(q *page.Request, n circlemerge.UserNotice) (list []page.ActionCard) {
 	for _, o := range n.LoginConflicts {
 		names := []any{"was", o.OldName, "now", o.NewName, "theirs", o.CircleName}
-		list = append(list, page.ActionCard{Key: "namesake " + o.NewName, Heading: q.Translate("marry.namesake", names...), Text: q.Translate("marry.namesake.text", names...), ButtonPath: "/me#password", ButtonLabel: q.Translate("me.password")})
+		list = append(list, page.ActionCard{Key: "namesake " + o.NewName, Heading: q.Translate("merge.namesake", names...), Text: q.Translate("merge.namesake.text", names...), ButtonPath: "/me#password", ButtonLabel: q.Translate("me.password")})
 	}
 	if n.FilesReunited {
-		list = append(list, page.ActionCard{Key: "one again", Heading: q.Translate("marry.again"), Text: q.Translate("marry.again.text"), ButtonPath: "/removed/" + url.PathEscape(q.UserSession.LoginName), ButtonLabel: q.Translate("removed.title")})
+		list = append(list, page.ActionCard{Key: "one again", Heading: q.Translate("merge.again"), Text: q.Translate("merge.again.text"), ButtonPath: "/removed/" + url.PathEscape(q.UserSession.LoginName), ButtonLabel: q.Translate("removed.title")})
 	}
 	return list
 }

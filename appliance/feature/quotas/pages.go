@@ -79,7 +79,7 @@ func (p *Pages) renderQuotaPage(q *page.Request, f *page.Form) error {
 		b.Users = append(b.Users, row)
 	}
 	collation.Sort(b.Users, func(p userQuotaRow) string { return p.Name })
-	return q.Render("room", page.Page{Title: q.Translate("room.title"), ActiveTab: "more", Form: f, Body: b})
+	return q.Render("room", page.Page{Title: q.Translate("quota.title"), ActiveTab: "more", Form: f, Body: b})
 }
 
 func (p *Pages) handleSaveQuotas(q *page.Request, f *page.Form) error {

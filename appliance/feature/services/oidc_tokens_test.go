@@ -174,7 +174,7 @@ func TestOIDC_TokensEndWithSplit(t *testing.T) {
 		tokens := wiki.logIn(loggedInSession(v.T, stays, "anna"))
 		bela := leaves.LoggedInBrowser("bela")
 		bela.PostWithPassword("/circle/part", "bela", "box", string(leaves.ID()), "anyway", "yes")
-		bela.WaitForText("/box/out", "@out.own")
+		bela.WaitForText("/box/out", "@left-circle.own")
 		bela.PostWithPassword("/box/out/own", "bela", "circle", "Ducks")
 		time.Sleep(time.Minute)
 		wiki.wantEnded("a split", tokens, boxes...)
@@ -340,7 +340,7 @@ func TestOIDC_RealEmailAddress(t *testing.T) {
 		share(robin, "wiki", "robin@example.org").WantStatus(422).WantText("@activity.email.no-server")
 		must(t, box.Core().Alerts.SetMailServer(t.Context(), appliancetest.MustAccountID(t, box, "anna"), mail.Server{Host: "smtp.example.org", FromAddress: "box@example.org"}))
 		for address, want := range map[string]string{
-			"robin": "@tell.wrong.address", "röbin@example.org": "@tell.wrong.address", "anna@HENS.test.": "@tell.wrong.address", "anna@HENS.test": "@oidc.email.reserved",
+			"robin": "@alerts.wrong.address", "röbin@example.org": "@alerts.wrong.address", "anna@HENS.test.": "@alerts.wrong.address", "anna@HENS.test": "@oidc.email.reserved",
 			"a@wiki.hens.test": "@oidc.email.reserved", string(appliancetest.MustAccountID(t, box, "anna")) + "@former.example": "@oidc.email.reserved",
 		} {
 			share(robin, "wiki", address).WantText(want)

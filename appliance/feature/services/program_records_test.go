@@ -30,7 +30,7 @@ import (
 
 func wantErrorCode(t *testing.T, err error, code string) {
 	t.Helper()
-	if e, ok := errors.AsType[*space.CodedError](err); !ok || e.Code != code || strings.ContainsAny(space.ExplainError(err).String(), "{}") || strings.Contains(space.ExplainError(err).String(), "trouble.") {
+	if e, ok := errors.AsType[*space.CodedError](err); !ok || e.Code != code || strings.ContainsAny(space.ExplainError(err).String(), "{}") || strings.Contains(space.ExplainError(err).String(), "problem.") {
 		t.Errorf("got %v (%s), want a message with the code %s", err, space.ExplainError(err), code)
 	}
 }
@@ -206,8 +206,8 @@ func TestProgramRecords_ReunionKeepsOneHistory(t *testing.T) {
 		v.WaitForReplication(2, 3*time.Minute)
 		bela := leaves.LoggedInBrowser("bela")
 		bela.PostWithPassword("/circle/part", "bela", "box", string(leaves.ID()), "anyway", "yes")
-		bela.WaitForText("/box/out", "@out.own")
-		bela.PostWithPassword("/box/out/own", "bela", "circle", "Ducks").WantText("@own.done|circle=Ducks")
+		bela.WaitForText("/box/out", "@left-circle.own")
+		bela.PostWithPassword("/box/out/own", "bela", "circle", "Ducks").WantText("@own-circle.done|circle=Ducks")
 		time.Sleep(30 * time.Second)
 		must(t, h.Install(leaves, servicestest.SecretVariable("KEY", "new")))
 		for _, box := range boxes {

@@ -95,10 +95,10 @@ func TestProgramPages_InstallOperateAndGoBack(t *testing.T) {
 		e.anna.PostForm(path, "do", "move").WantText("@program.error.no-standby")
 
 		for _, page := range []string{"settings", "log", "command", "history", "data"} {
-			e.robin.Get(path + "/" + page).WantText("@trouble.service-unknown.what")
+			e.robin.Get(path + "/" + page).WantText("@problem.service-unknown.what")
 		}
 		for _, page := range []string{"settings", "stop", "command", "history"} {
-			e.ben.PostForm(path+"/"+page, "command", "ls", "snapshot", "1").WantText("@trouble.service-unknown.what")
+			e.ben.PostForm(path+"/"+page, "command", "ls", "snapshot", "1").WantText("@problem.service-unknown.what")
 		}
 		e.mill.LoggedInBrowser("ben").PostForm("/hosting/notes", "do", "withdraw").WantText("isn’t your box")
 		e.ben.Get("/").WantText("@hosting.ask|service=notes")
@@ -270,14 +270,14 @@ func TestProgramPages_RefuseWithoutLeavingAService(t *testing.T) {
 			"@image.reference":                                 {"image", "two words"},
 			"@program.error.size":                              {"image", public, "memory", "lots"},
 			"@program.error.memory|size=2 GB|free=1536 MB":     {"image", public, "memory", "2G"},
-			"@trouble.hosted-disk.do":                          {"image", public, "disk", "5 GB"},
-			"@trouble.hosted-port.what":                        {"image", public, "port", "65536"},
-			"@trouble.hosted-volume.do":                        {"image", public, "volumes", "data"},
+			"@problem.hosted-disk.do":                          {"image", public, "disk", "5 GB"},
+			"@problem.hosted-port.what":                        {"image", public, "port", "65536"},
+			"@problem.hosted-volume.do":                        {"image", public, "volumes", "data"},
 			"@program.error.twice|name=A":                      {"image", public, "env", "A=1", "secrets", "A=2"},
-			"@trouble.hosted-secret-missing.what|name=A":       {"image", public, "secrets", "A="},
+			"@problem.hosted-secret-missing.what|name=A":       {"image", public, "secrets", "A="},
 			"@program.error.no-arguments":                      {"archive=a.tar", archiveOf(imagetest.New(t, "amd64", imagetest.Config{}))},
 			"@program.error.preset":                            {"preset", "mastodon"},
-			"@trouble.service-name-taken.what":                 {"image", public, "service", "ben"},
+			"@problem.service-name-taken.what":                 {"image", public, "service", "ben"},
 			"@image.no-archive":                                {"archive=photo.jpg", "JFIF"},
 			"@program.error.no-port":                           {"archive=a.tar", archiveOf(notesImage(t, "amd64", "a"))},
 			"@program.error.processor|image=arm64|boxes=amd64": {"archive=a.tar", archiveOf(notesImage(t, "arm64", "a", "80"))},

@@ -74,7 +74,7 @@ func TestActivity_ReportsNewReadersAndWithdrawalsOfPhotos(t *testing.T) {
 
 		withdraw := func(path string) {
 			file := testkit.Value(albumsOf(e).FS(a, bertID).Stat(ctx, path))
-			e.ada.PostForm("/albums/yours", "album", a.ID.String(), "pick", file.NodeID.String()).WantText("@yours.removed")
+			e.ada.PostForm("/albums/yours", "album", a.ID.String(), "pick", file.NodeID.String()).WantText("@your-photos.removed")
 		}
 		withdraw("/a.jpg")
 		e.activityOf("bert").WantText(withdrawal).WantNo("a.jpg")

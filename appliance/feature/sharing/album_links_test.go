@@ -167,7 +167,7 @@ func TestFileRequest_AcceptsDocumentsAndShowsNothing(t *testing.T) {
 		linkPage := e.ada.Get("/shared").Click("@links.ask.files").Submit("@links.make.do", "title", "Taxes", "look", "on")
 		link := linkOn(linkPage)
 		linkPage.Submit("@links.change.do", "look", "on").WantText("@links.changed")
-		e.guest.Get(link).WantText("Taxes", "@visit.add.files").WantNo("secret", "accept=")
+		e.guest.Get(link).WantText("Taxes", "@guest.add.files").WantNo("secret", "accept=")
 		e.guest.UploadFields = []string{"guest", "Mia"}
 		e.guest.Upload(link+"/add", "files", "form.pdf", "%PDF-1.4", "../.profile", "x").WantStatus(200).WantText("2 files").WantNo("form.pdf")
 		e.box.MustHaveFile("ada", "/Taxes/Mia/form.pdf", []byte("%PDF-1.4"))
@@ -178,7 +178,7 @@ func TestFileRequest_AcceptsDocumentsAndShowsNothing(t *testing.T) {
 			e.ada.PostForm("/links/ask", "space", "ada", "path", path, "documents", "on").WantStatus(403)
 		}
 		form := e.ada.Get("/share?pick=" + url.QueryEscape("/Taxes/Mia")).Click("@links.ask.files")
-		e.guest.Get(linkOn(form.Submit("@links.make.do"))).WantText("Mia", "@visit.add.files")
+		e.guest.Get(linkOn(form.Submit("@links.make.do"))).WantText("Mia", "@guest.add.files")
 	})
 }
 

@@ -41,7 +41,7 @@ func TestAlbum_SurvivesLossOfCreatorsHouse(t *testing.T) {
 			t.Errorf("Bert sees it after %v", took)
 		}
 		bert.Get(grid).WantHTML("Shared with The person ada", "1999")
-		bert.Get(grid).WantNo("@talk.hearts.count")
+		bert.Get(grid).WantNo("@comments.hearts.count")
 		for _, path := range []string{grid, photo, "/files/" + name, "/print/" + name + "/a.jpg", "/zip/" + name + "/", "/live" + photo, grid + "/people"} {
 			carl.Get(path).WantStatus(http.StatusNotFound)
 		}
@@ -52,14 +52,14 @@ func TestAlbum_SurvivesLossOfCreatorsHouse(t *testing.T) {
 			b.PostForm(photo, "what", "like", "on", "yes")
 			b.PostForm(photo, "what", "say", "comment", "<i>from "+b.accountID, "begun", "1700000000000")
 		}
-		if took := ada.pollUntilContains("/live"+photo, "@talk.count|n=2"); took > 2*time.Second {
+		if took := ada.pollUntilContains("/live"+photo, "@comments.count|n=2"); took > 2*time.Second {
 			t.Errorf("Ada sees the comment after %v", took)
 		}
-		ada.pollUntilContains("/live"+grid, "@talk.count|n=2 likes, 2")
+		ada.pollUntilContains("/live"+grid, "@comments.count|n=2 likes, 2")
 		w.WaitForReplication(3, time.Minute)
 
 		houses[0].Destroy()
-		bert.Get(photo).WantHTML("Liked by The person ada", "and The person bert", "&lt;i&gt;from "+ada.accountID, "from "+bert.accountID, "@talk.count|n=2")
+		bert.Get(photo).WantHTML("Liked by The person ada", "and The person bert", "&lt;i&gt;from "+ada.accountID, "from "+bert.accountID, "@comments.count|n=2")
 		if bert.Get("/get/"+name+"/b.jpg").Body != string(testPhoto(2)) {
 			t.Error("the photo is not whole")
 		}
@@ -68,7 +68,7 @@ func TestAlbum_SurvivesLossOfCreatorsHouse(t *testing.T) {
 		w.WaitUntil("Bert's house is alone", time.Minute, func() bool { return bert.RaftNode().Partitioned() })
 		bert.Upload(grid+"/add", "files", "c.jpg", string(testPhoto(3))).WantHTML("3 photos")
 		bert.PostForm("/photo/"+name+"/c.jpg", "what", "like", "on", "yes")
-		bert.PostForm("/photo/"+name+"/c.jpg", "what", "say", "comment", "alone").WantHTML("Liked by The person bert", "@talk.count.one")
+		bert.PostForm("/photo/"+name+"/c.jpg", "what", "say", "comment", "alone").WantHTML("Liked by The person bert", "@comments.count.one")
 		bert.PostForm("/albums/show", "title", "Later").WantHTML("@albums.apart", `value="Later"`)
 		houses[2].Machine.SetUnplugged(false)
 		houses[2].newBrowser("bert").pollUntilContains("/live/photo/"+name+"/c.jpg", "alone")
@@ -130,18 +130,18 @@ func TestAlbum_MemberActionsAndPermissions(t *testing.T) {
 		ada.PostForm(grid+"/people", people[:8]...) // a form rendered before Carl was added must not remove him
 		pagetest.WantNo(t, carl.Get(grid).Body+carl.Get("/files/"+name).Body, "@photos.add", "do=upload", "@files.rename")
 		carl.Upload(grid+"/add", "files", "c.jpg", string(testPhoto(3))).WantHTML("2 photos")
-		carl.PostForm(photo, "what", "say", "comment", "hello").WantHTML("@talk.count.one")
+		carl.PostForm(photo, "what", "say", "comment", "hello").WantHTML("@comments.count.one")
 		commentID := formFieldValue(carl.Get(photo).Body, "said")
-		bert.PostForm(photo, "what", "unsay", "said", commentID).WantHTML("@talk.count.one")
+		bert.PostForm(photo, "what", "unsay", "said", commentID).WantHTML("@comments.count.one")
 		ada.PostForm(photo, "what", "unsay", "said", commentID).WantNo("hello")
 		long := strings.Repeat("ä", album.MaxCommentLength)
 		carl.PostForm(photo, "what", "say", "comment", long+"x").WantHTML("characters long", long+"x</textarea>")
-		carl.PostForm(photo, "what", "say", "comment", long).WantHTML("@talk.count.one")
+		carl.PostForm(photo, "what", "say", "comment", long).WantHTML("@comments.count.one")
 		for i := range album.MaxReactionsPerHour - 2 {
 			carl.PostBody("/photo/"+name+"/b.jpg", "application/x-www-form-urlencoded", strings.NewReader("what=like&on=yes"))
 			carl.PostForm("/photo/"+name+"/b.jpg", "what", "like", "on", fmt.Sprint("no", i))
 		}
-		carl.PostForm(photo, "what", "like", "on", "yes").WantHTML("@talk.many")
+		carl.PostForm(photo, "what", "like", "on", "yes").WantHTML("@comments.many")
 		checkReactionsAreHidden(t, ada, name)
 
 		ada.PostForm(grid+"/people", "what", "rename", "title", " ").WantHTML("Enter a name of up to")
@@ -166,7 +166,7 @@ func checkOwnershipErrorText(t *testing.T, bert *testBrowser, name string) {
 	_, errRemove := fs.Remove(t.Context(), "/a.jpg", space.WriteOptions{})
 	_, errPut := fs.Put(t.Context(), "/a.jpg", strings.NewReader("other"), space.PutOptions{})
 	for _, err := range []error{errRemove, errPut} {
-		pagetest.Want(t, space.ExplainError(err).String(), "@trouble.not-own.what")
+		pagetest.Want(t, space.ExplainError(err).String(), "@problem.not-own.what")
 	}
 }
 

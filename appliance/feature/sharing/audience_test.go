@@ -65,7 +65,7 @@ func TestAudience_PagesNameLinkAboveAndAskBeforeChanges(t *testing.T) {
 			question.WantText("@audience.gained|names=" + bertAndFamily)
 			e.ada.Get("/files/ada/Family/Recipes/bill.pdf").WantStatus(http.StatusNotFound)
 		}
-		e.ada.Get("/files/ada/Taxes/secret.txt").Submit("@files.remove").WantText("@did.remove|name=secret.txt")
+		e.ada.Get("/files/ada/Taxes/secret.txt").Submit("@files.remove").WantText("@file-action.remove|name=secret.txt")
 
 		bert.Upload("/files/"+share+"?do=upload", "files", "bread.txt", "bread")
 		lost := []string{"@audience.lost|names=" + bertAndFamily, "@audience.writers.file|names=" + bertsName}
@@ -73,7 +73,7 @@ func TestAudience_PagesNameLinkAboveAndAskBeforeChanges(t *testing.T) {
 		e.ada.Get("/files/ada/Family?pick").Submit("@files.remove", "pick", "Recipes").WantText("@audience.writers|names=" + bertsName)
 		question := e.ada.Get("/files/ada/Family/Recipes/bread.txt").Submit("@files.remove").WantText(lost...).WantNo("@audience.writers.moved|names=" + bertsName)
 		e.MustHaveFile("ada", "/Family/Recipes/bread.txt", []byte("bread"))
-		question.Submit("@files.remove").WantText("@did.remove|name=bread.txt")
+		question.Submit("@files.remove").WantText("@file-action.remove|name=bread.txt")
 		e.ada.Get("/removed/ada").WantText("@audience.restored|names=" + bertAndFamily)
 		bert.Get("/removed/" + share).WantText("@audience.restored|names=anyone with a link")
 	})
@@ -131,11 +131,11 @@ func TestAudience_DuplicatesAskBeforeDeletingASharedCopy(t *testing.T) {
 		time.Sleep(time.Minute)
 
 		// The partner Carl still sees the photo, so he is no reason to ask.
-		e.ada.Get("/photos/duplicates").Submit("@twins.remove", "pick", "/Taxes/a.jpg").WantText("@twins.removed.one")
-		question := e.ada.Get("/photos/duplicates").Submit("@twins.remove", "pick", "/Family/Recipes/a.jpg")
+		e.ada.Get("/photos/duplicates").Submit("@duplicates.remove", "pick", "/Taxes/a.jpg").WantText("@duplicates.removed.one")
+		question := e.ada.Get("/photos/duplicates").Submit("@duplicates.remove", "pick", "/Family/Recipes/a.jpg")
 		question.WantText("@audience.ask.duplicates.one", "@audience.lost|names="+bertAndFamily)
 		e.MustHaveFile("ada", "/Family/Recipes/a.jpg", testPhoto(1))
-		question.Submit("@files.remove").WantText("@twins.removed.one")
+		question.Submit("@files.remove").WantText("@duplicates.removed.one")
 		e.ada.Get("/files/ada/Family/Recipes/a.jpg").WantStatus(http.StatusNotFound)
 	})
 }
@@ -197,9 +197,9 @@ func TestAudience_InfoAndDuplicatesCoverIdenticalFiles(t *testing.T) {
 		e.ada.Get("/photo/ada/copy.jpg").WantText("@album.with|names=The person carl")
 		e.ada.Get("/files/ada/a.jpg").WantNo("@album.with|names=" + bertAndFamily)
 
-		e.ada.Get("/photos/duplicates").WantText("shared.jpg Original", "copy.jpg Spare copy").WantNo("@twins.partner")
+		e.ada.Get("/photos/duplicates").WantText("shared.jpg Original", "copy.jpg Spare copy").WantNo("@duplicates.partner")
 		testkit.Must(e.t, albumsOf(e).ShareLibrary(e.t.Context(), ident.AccountID(e.id("ada")), ident.AccountID(e.id("carl")), time.Time{}))
-		e.ada.Get("/photos/duplicates").WantText("@twins.partner")
+		e.ada.Get("/photos/duplicates").WantText("@duplicates.partner")
 	})
 }
 

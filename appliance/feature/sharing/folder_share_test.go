@@ -49,7 +49,7 @@ func TestShareSheet_SharesTheFolderItself(t *testing.T) {
 		e.dav("bert", "PUT", "/dav/Taxes/later.txt", "edited").WantStatus(http.StatusNoContent)
 		e.MustHaveFile("ada", "/Taxes/later.txt", []byte("edited"))
 		bert.PostForm(folder + "/bill.pdf?do=remove")
-		bert.Get("/removed/" + name).WantNo("@forgood.button").Submit("@removed.undo")
+		bert.Get("/removed/" + name).WantNo("@delete-permanently.button").Submit("@removed.undo")
 		e.MustHaveFile("ada", "/Taxes/bill.pdf", []byte("%PDF bill"))
 
 		e.ada.Get("/shared").Click("Taxes Shared with The person bert").WantHTML(`href="`+people+`"`, `href="/files/ada/Taxes/later.txt"`)
@@ -98,7 +98,7 @@ func TestShareSheet_SharesSeveralAndNestedFolders(t *testing.T) {
 		e.MustHaveFile("ada", "/Taxes/Year/bill.pdf", []byte("%PDF bill"))
 
 		bert := e.LoggedInBrowser("bert")
-		bert.Get("/photo/"+year+"/May/a.jpg").WantText("@album.keep").WantNo("@talk.heart", "@photos.favourite")
+		bert.Get("/photo/"+year+"/May/a.jpg").WantText("@album.keep").WantNo("@comments.heart", "@photos.favourite")
 		bert.Get("/albums/" + year + "?at=/May/a.jpg").WantHTML("/files/" + year + "/May/a.jpg")
 		if got := e.ada.Get("/photo/" + year + "/May/a.jpg").FinalPath; got != "/photo/ada/Taxes/Year/May/a.jpg" {
 			e.t.Errorf("the owner arrives at %s", got)

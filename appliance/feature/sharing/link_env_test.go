@@ -134,7 +134,7 @@ func (te *linkEnv) assertGone(l testLink, boxes ...*appliancetest.Box) {
 
 func (te *linkEnv) assertSuspended(l testLink, at *appliancetest.Box, reason string) {
 	te.t.Helper()
-	at.NewBrowser().Get(l.publicURL).WantStatus(503).WantText("@visit.rests", reason)
+	at.NewBrowser().Get(l.publicURL).WantStatus(503).WantText("@guest.rests", reason)
 }
 
 // unzip returns the contents of the files in a ZIP response by name.

@@ -43,7 +43,7 @@ type uploadResponse struct {
 
 func (te *linkEnv) newGuest(at *appliancetest.Box, link testLink, name string) guestClient {
 	g := guestClient{at.NewBrowser(), te, link, name}
-	g.Get(link.publicURL).WantStatus(200).WantText("@visit.asks")
+	g.Get(link.publicURL).WantStatus(200).WantText("@guest.asks")
 	return g
 }
 
@@ -152,7 +152,7 @@ func TestGuestUpload_EndToEnd(t *testing.T) {
 		namesake, bob := c.newGuest(c.oak, l, "Aunt May"), c.newGuest(dale, l, "../.about")
 		may.uploadFile("IMG_0001.JPG", recentPhoto(2))
 		namesake.uploadFile("IMG_0001.JPG", recentPhoto(3))
-		bob.uploadByForm("../one.jpg", string(recentPhoto(4)), "virus.exe", "MZ", "IMG_0001.JPG", string(recentPhoto(2))).WantStatus(200).WantText("@visit.thanks|n=2", "virus.exe: This file isn’t supported")
+		bob.uploadByForm("../one.jpg", string(recentPhoto(4)), "virus.exe", "MZ", "IMG_0001.JPG", string(recentPhoto(2))).WantStatus(200).WantText("@guest.thanks|n=2", "virus.exe: This file isn’t supported")
 
 		for want, a := range map[string]uploadResponse{
 			"isn’t supported.":          may.beginUpload("virus.exe", 5),

@@ -39,9 +39,9 @@ func TestLink_WithholdsSidecars(t *testing.T) {
 		c.assertZipHas(c.createLink(ada, "space", "ada", "path", "/Trip", "places", "on"), "a.SRT,a.THM,a.avi,a.avi.json,a.en.srt,a.gpx,hike.gpx,list.json")
 		for _, name := range []string{"a.SRT", "a.THM"} {
 			page := visitor.Get(c.createLink(ada, "space", "ada", "path", "/Trip/"+name).publicURL)
-			visitor.Get(page.Matches(`href="([^"]*/get/[^"]*)"`)[0]).WantStatus(409).WantText("@visit.sidecar.do")
+			visitor.Get(page.Matches(`href="([^"]*/get/[^"]*)"`)[0]).WantStatus(409).WantText("@guest.sidecar.do")
 		}
-		visitor.Get(c.createLink(ada, "space", "ada", "path", "/Trip/a.avi").publicURL).WantStatus(200).WantText("@visit.place.do")
+		visitor.Get(c.createLink(ada, "space", "ada", "path", "/Trip/a.avi").publicURL).WantStatus(200).WantText("@guest.place.do")
 	})
 }
 

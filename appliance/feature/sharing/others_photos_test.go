@@ -53,8 +53,8 @@ func TestAlbum_TakesAPartnersPhotos(t *testing.T) {
 		e.wantCarlSees(a, map[string]bool{"own.jpg": true, "a.jpg": true, "b.jpg": true, "c.jpg": true})
 		bert.Get("/share?space=" + a.SpaceName).WantText("@audience.writers.album|names=The person ada")
 
-		yours := e.ada.Get("/shared").WantText("@activity.added.yours|name=The person bert").WantNo("Surprise").Click("@yours.title")
-		yours.WantText("@yours.viewers|names=The person bert and The person carl", "a.jpg").WantNo("Surprise", "own.jpg")
+		yours := e.ada.Get("/shared").WantText("@activity.added.yours|name=The person bert").WantNo("Surprise").Click("@your-photos.title")
+		yours.WantText("@your-photos.viewers|names=The person bert and The person carl", "a.jpg").WantNo("Surprise", "own.jpg")
 		e.ada.Get("/albums/" + a.SpaceName).WantStatus(http.StatusNotFound)
 
 		testkit.Must(e.t, albumsOf(e).EndLibraryShare(e.t.Context(), ada, bertID))
@@ -68,7 +68,7 @@ func TestAlbum_TakesAPartnersPhotos(t *testing.T) {
 		e.LoggedInBrowser("carl").PostForm("/albums/yours", "album", a.ID.String(), "all", "yes")
 		e.wantCarlSees(a, map[string]bool{"a.jpg": true})
 		withdrawn := testkit.Value(albumsOf(e).FS(a, bertID).Stat(e.t.Context(), "/c.jpg"))
-		e.ada.PostForm("/albums/yours", "album", a.ID.String(), "all", "yes").WantText("@yours.removed", "@yours.none")
+		e.ada.PostForm("/albums/yours", "album", a.ID.String(), "all", "yes").WantText("@your-photos.removed", "@your-photos.none")
 		e.wantCarlSees(a, map[string]bool{"own.jpg": true, "a.jpg": false, "c.jpg": false})
 		bert.Get("/removed/" + a.SpaceName).WantNo("c.jpg")
 		bert.PostForm("/files/"+a.SpaceName+"?do=undo", "node", withdrawn.NodeID.String())
@@ -88,7 +88,7 @@ func TestAlbum_TakesAMembersPhoto(t *testing.T) {
 		sheet.Submit("Surprise Shared with The person carl").WantText("@album.put|title=Surprise")
 		e.wantCarlSees(a, map[string]bool{"carls.jpg": true})
 		e.LoggedInBrowser("carl").Get("/albums/yours").WantText("Surprise", "carls.jpg")
-		e.ada.Get("/albums/yours").WantText("@yours.none")
+		e.ada.Get("/albums/yours").WantText("@your-photos.none")
 		e.dav("carl", "DELETE", "/dav/Taxes/carls.jpg", "").WantStatus(http.StatusNoContent)
 		e.wantCarlSees(a, map[string]bool{"carls.jpg": false})
 	})

@@ -160,7 +160,7 @@ func TestLibrary_LeavesOutFolders(t *testing.T) {
 		e.ada.Get("/files/ada/Photos/Scans/2020").WantText("@leftout.switch.above|folder=Photos/Scans")
 		e.ada.Get("/print/ada/Photos/Maps/Old/map.jpg").WantHeader("Content-Type", "image/jpeg")
 		e.ada.Get("/photo/ada/Photos/Maps/Old/map.jpg").WantHTML("/screen/ada/Photos/Maps/Old/map.jpg").WantNo("letter.jpg")
-		e.ada.Get("/photos/duplicates").WantText("@twins.none")
+		e.ada.Get("/photos/duplicates").WantText("@duplicates.none")
 
 		e.ada.PostForm("/photo/ada/Photos/beach.jpg", "what", "hide")
 		if twin := testkit.Value(e.own.Stat(t.Context(), "/Photos/Scans/twin.jpg")); !photometa.IsHidden(twin.Props) {
@@ -229,14 +229,14 @@ func TestDuplicates_ProposeNeitherOriginalsNorSharedCopies(t *testing.T) {
 		e.ada.PostForm("/albums/show", "title", "Trip", "space", "ada", "pick", "/Album/a.jpg")
 		e.ada.PostForm("/photos/partner", "what", "show", "who", "folder-"+e.idOf("/Photos/Sisters"))
 		time.Sleep(time.Minute)
-		page := e.ada.Get("/photos/duplicates").WantText("@twins.others").WantNo(`value="/Photos/Sisters/wren.jpg"`)
+		page := e.ada.Get("/photos/duplicates").WantText("@duplicates.others").WantNo(`value="/Photos/Sisters/wren.jpg"`)
 		ticked := slices.Sorted(slices.Values(page.Matches(`name="pick" value="([^"]+)" checked`)))
 		if want := []string{"/Later/a.jpg", "/Old/a.jpg", "/b.jpg"}; !slices.Equal(ticked, want) {
 			t.Fatalf("the page ticks %q, want %q", ticked, want)
 		}
 		link("/Later")
 		e.ada.PostForm("/photos/several", "what", "extra", "back", "/photos/duplicates", "pick", "/Later/a.jpg", "pick", "/Old/a.jpg", "pick", "/Photos/Sisters/wren.jpg").
-			WantText("@twins.removed.one", "@twins.spared")
+			WantText("@duplicates.removed.one", "@duplicates.spared")
 		e.box.MustHaveFile("ada", "/Later/a.jpg", libraryPhoto(1))
 		e.box.MustHaveFile("ada", "/Photos/Sisters/wren.jpg", libraryPhoto(1))
 	})

@@ -58,7 +58,7 @@ func (s Splits) sign(ctx context.Context, _ api.Caller, in SplitRequest) (circle
 		return circlesplit.SignResult{}, err
 	}
 	if o.HasOneSidedData() && !in.AllowOneSidedFiles {
-		return circlesplit.SignResult{}, i18n.Refusal("lopsided", "part.anyway.need")
+		return circlesplit.SignResult{}, i18n.Refusal("lopsided", "split.anyway.need")
 	}
 	return s.Manager.Sign(ctx, in.LeavingBoxes, in.KeeperLogin, in.Password)
 }

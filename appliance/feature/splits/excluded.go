@@ -35,9 +35,9 @@ type spaceRow struct{ Title, DownloadURL, LocationText, BucketURL string }
 
 func exclusionHeading(q *page.Request, exclusion *circlesplit.Exclusion) string {
 	if exclusion.IsDeclaredStolen {
-		return q.Translate("out.head.stolen")
+		return q.Translate("left-circle.head.stolen")
 	}
-	return q.Translate("out.head", "circle", exclusion.CircleName)
+	return q.Translate("left-circle.head", "circle", exclusion.CircleName)
 }
 
 // withExclusion returns a handler that calls fn if this box has split off from its circle or was
@@ -58,23 +58,23 @@ func (p *Pages) handleExcludedPage(q *page.Request, _ *page.Form, exclusion *cir
 		return err
 	}
 	body := excludedBody{Exclusion: exclusion, Heading: exclusionHeading(q, exclusion), RemainingHousesText: exclusion.RemainingBoxes.Translate(q.Translator), IsBoxKeeper: q.IsKeeperOfThisBox()}
-	if body.ExclusionText = q.Translate("out.since", "since", q.FormatTime(exclusion.Since)); len(exclusion.SignedBy) > 0 {
-		body.ExclusionText = q.Translate("out.by", "names", circlesplit.FormatUserNames(q.Translator, exclusion.SignedBy), "since", q.FormatTime(exclusion.Since))
+	if body.ExclusionText = q.Translate("left-circle.since", "since", q.FormatTime(exclusion.Since)); len(exclusion.SignedBy) > 0 {
+		body.ExclusionText = q.Translate("left-circle.by", "names", circlesplit.FormatUserNames(q.Translator, exclusion.SignedBy), "since", q.FormatTime(exclusion.Since))
 	}
 	for _, t := range spaces {
-		row := spaceRow{Title: cmp.Or(t.Title, q.Translate("out.own-files")), DownloadURL: "/zip/" + url.PathEscape(t.Name) + "/"}
+		row := spaceRow{Title: cmp.Or(t.Title, q.Translate("left-circle.own-files")), DownloadURL: "/zip/" + url.PathEscape(t.Name) + "/"}
 		if len(t.OtherReplicaBoxes) == 0 {
 			t.OtherReplicaBoxes = exclusion.RemainingBoxes
 		}
 		if !t.HasLocalReplica {
-			row.DownloadURL, row.LocationText = "", q.Translate("out.not-here", "houses", t.OtherReplicaBoxes.Translate(q.Translator))
+			row.DownloadURL, row.LocationText = "", q.Translate("left-circle.not-here", "houses", t.OtherReplicaBoxes.Translate(q.Translator))
 		} else if t.IsBucket {
-			row.DownloadURL, row.LocationText = "", q.Translate("trouble.bucket-files.do")
+			row.DownloadURL, row.LocationText = "", q.Translate("problem.bucket-files.do")
 			row.BucketURL = "/buckets/" + url.PathEscape(t.Name)
 		}
 		body.Spaces = append(body.Spaces, row)
 	}
-	return q.Render("out", page.Page{Title: q.Translate("out.title"), ActiveTab: "more", Body: body})
+	return q.Render("out", page.Page{Title: q.Translate("left-circle.title"), ActiveTab: "more", Body: body})
 }
 
 // newCircleBody is the template data of the form with which a box that has been excluded from its
@@ -93,13 +93,13 @@ func (p *Pages) renderNewCirclePage(q *page.Request, f *page.Form, exclusion *ci
 	}
 	body := newCircleBody{SuccessorCircle: exclusion.SuccessorCircle, SuggestedName: q.LocalBoxNames().House}
 	if len(missing) > 0 {
-		body.MissingDataText = q.Translate("own.lacks", "names", circlesplit.FormatUserNames(q.Translator, missing), "houses", exclusion.RemainingBoxes.Translate(q.Translator))
+		body.MissingDataText = q.Translate("own-circle.lacks", "names", circlesplit.FormatUserNames(q.Translator, missing), "houses", exclusion.RemainingBoxes.Translate(q.Translator))
 	}
 	for _, b := range exclusion.CoDepartedBoxes {
 		on := q.R.Method == "GET" || slices.Contains(q.R.Form["with"], string(b.ID))
 		body.CoDepartedBoxes = append(body.CoDepartedBoxes, boxCheckbox{ID: b.ID, Location: q.Translator.FormatBoxAndHouse(b.BoxName, b.HouseName), Checked: on})
 	}
-	return q.Render("own", page.Page{Title: q.Translate("out.own"), ActiveTab: "more", Form: f, Body: body})
+	return q.Render("own", page.Page{Title: q.Translate("left-circle.own"), ActiveTab: "more", Form: f, Body: body})
 }
 
 // handleCreateCircle makes this box, which has been excluded from its circle, continue as a new
@@ -125,10 +125,10 @@ func (p *Pages) handleCreateCircle(q *page.Request, f *page.Form, exclusion *cir
 	case err != nil:
 		return q.RenderFormError(f, err, rerender, "password")
 	case result.JoinsExistingCircle:
-		return q.Render("message", page.Page{Title: q.Translate("out.own"), Body: page.Message{
-			Title: q.Translate("own.moves", "circle", result.CircleName), Text: q.Translate("own.moves.text"), Link: "/", LinkText: q.Translate("nav.home")}})
+		return q.Render("message", page.Page{Title: q.Translate("left-circle.own"), Body: page.Message{
+			Title: q.Translate("own-circle.moves", "circle", result.CircleName), Text: q.Translate("own-circle.moves.text"), Link: "/", LinkText: q.Translate("nav.home")}})
 	}
-	q.RedirectFlash("/", page.Flash{Text: q.Translate("own.done", "circle", q.LocalBoxNames().Circle), Details: []string{q.Translate("own.done.next")}})
+	q.RedirectFlash("/", page.Flash{Text: q.Translate("own-circle.done", "circle", q.LocalBoxNames().Circle), Details: []string{q.Translate("own-circle.done.next")}})
 	return nil
 }
 
@@ -141,7 +141,7 @@ func (p *Pages) renderFactoryResetPage(q *page.Request, f *page.Form, _ *circles
 	if len(onlyHere) > 0 {
 		body.SoleCopyOwners = circlesplit.FormatUserNames(q.Translator, onlyHere)
 	}
-	return q.Render("out-anew", page.Page{Title: q.Translate("out.anew"), ActiveTab: "more", Form: f, Body: body})
+	return q.Render("out-anew", page.Page{Title: q.Translate("left-circle.anew"), ActiveTab: "more", Form: f, Body: body})
 }
 
 func (p *Pages) handleFactoryReset(q *page.Request, f *page.Form, exclusion *circlesplit.Exclusion) error {

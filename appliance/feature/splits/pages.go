@@ -61,13 +61,13 @@ const sideReminderPeriod = 30 * 24 * time.Hour
 // actionCards returns the cards about circle splits for the current user.
 func (p *Pages) actionCards(q *page.Request, _ status.Report) (list []page.ActionCard) {
 	if exclusion := p.SplitManager.Exclusion(); exclusion != nil {
-		return []page.ActionCard{{Key: "out", Heading: exclusionHeading(q, exclusion), Text: q.Translate("out.call.text"), ButtonPath: ExcludedPagePath, ButtonLabel: q.Translate("out.call"), ReplacedFaultCode: status.CodeThisBoxDeparted}}
+		return []page.ActionCard{{Key: "out", Heading: exclusionHeading(q, exclusion), Text: q.Translate("left-circle.call.text"), ButtonPath: ExcludedPagePath, ButtonLabel: q.Translate("left-circle.call"), ReplacedFaultCode: status.CodeThisBoxDeparted}}
 	}
 	for _, o := range p.SplitManager.PendingSplits() {
-		c := page.ActionCard{Key: "part " + splitPreviewPath(o), Heading: q.Translate("part.call", "houses", o.LeavingBoxes.Translate(q.Translator)), ButtonPath: splitPreviewPath(o)}
-		c.Text, c.ButtonLabel = q.Translate("part.signed", "names", circlesplit.FormatUserNames(q.Translator, o.SignedBy))+" "+o.DescribeSigners(q.Translator), q.Translate("part.call.look")
+		c := page.ActionCard{Key: "part " + splitPreviewPath(o), Heading: q.Translate("split.call", "houses", o.LeavingBoxes.Translate(q.Translator)), ButtonPath: splitPreviewPath(o)}
+		c.Text, c.ButtonLabel = q.Translate("split.signed", "names", circlesplit.FormatUserNames(q.Translator, o.SignedBy))+" "+o.DescribeSigners(q.Translator), q.Translate("split.call.look")
 		if o.NeedsSignatureFrom(q.UserSession.Account) {
-			c.ButtonLabel = q.Translate("deed.answer")
+			c.ButtonLabel = q.Translate("action-card.answer")
 		}
 		if o.NeedsSignatureFrom(q.UserSession.Account) || o.IsSignedBy(q.UserSession.Account) {
 			list = append(list, c)

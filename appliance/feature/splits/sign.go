@@ -70,7 +70,7 @@ func (p *Pages) renderBoxSelection(q *page.Request, f *page.Form) error {
 		boxes = append(boxes, boxCheckbox{b.ID, q.Translator.FormatBoxAndHouse(b.Name, h.Name), b.KeeperID == q.UserSession.Account, slices.Contains(q.R.Form["box"], string(b.ID))})
 	}
 	collation.Sort(boxes, func(t boxCheckbox) string { return t.Location })
-	return q.Render("part-which", page.Page{Title: q.Translate("part.title"), ActiveTab: "more", Form: f, Body: boxes})
+	return q.Render("part-which", page.Page{Title: q.Translate("split.title"), ActiveTab: "more", Form: f, Body: boxes})
 }
 
 func (p *Pages) previewSplit(q *page.Request) (circlesplit.Preview, error) {
@@ -90,9 +90,9 @@ func (p *Pages) renderSplitPreview(q *page.Request, f *page.Form) error {
 		body.BlockedReason = refusal.Translate(q.Translator)
 	}
 	if o.HasSignatures() {
-		body.SignedByText = q.Translate("part.signed", "names", circlesplit.FormatUserNames(q.Translator, o.SignedBy))
+		body.SignedByText = q.Translate("split.signed", "names", circlesplit.FormatUserNames(q.Translator, o.SignedBy))
 	}
-	return q.Render("part", page.Page{Title: q.Translate("part.title"), ActiveTab: "more", Form: f, Body: body, AutoUpdates: body.FilesOnOneSideOnly.IsCopying})
+	return q.Render("part", page.Page{Title: q.Translate("split.title"), ActiveTab: "more", Form: f, Body: body, AutoUpdates: body.FilesOnOneSideOnly.IsCopying})
 }
 
 func newFilesOnOneSideOnly(q *page.Request, o circlesplit.Preview) filesOnOneSideOnly {
@@ -145,11 +145,11 @@ func (p *Pages) handleSignSplit(q *page.Request, f *page.Form, o circlesplit.Pre
 	case result.SignaturesStillNeeded > 0:
 		q.RedirectFlash("/circle", page.Flash{Text: q.Translate("gone.more", "n", result.SignaturesStillNeeded)})
 	case !result.IsSplitCompleted:
-		q.RedirectFlash("/circle", page.Flash{Text: q.Translate("part.signed.all", "houses", o.StayingBoxes.Translate(q.Translator))})
+		q.RedirectFlash("/circle", page.Flash{Text: q.Translate("split.signed.all", "houses", o.StayingBoxes.Translate(q.Translator))})
 	case o.LeavingBoxes.Contains(q.BoxID):
 		q.Redirect(ExcludedPagePath)
 	default:
-		q.RedirectFlash("/circle", page.Flash{Text: q.Translate("part.done", "houses", o.LeavingBoxes.Translate(q.Translator)), Details: []string{q.Translate("part.done.next")}})
+		q.RedirectFlash("/circle", page.Flash{Text: q.Translate("split.done", "houses", o.LeavingBoxes.Translate(q.Translator)), Details: []string{q.Translate("split.done.next")}})
 	}
 	return nil
 }
@@ -171,7 +171,7 @@ func handleCopyOneSidedData(q *page.Request, _ *page.Form, o circlesplit.Preview
 func handleWithdrawSignature(q *page.Request, _ *page.Form, _ circlesplit.Preview) error {
 	err := page.Run(q, WithdrawSplit, SplitRequest{LeavingBoxes: q.R.Form["box"]})
 	if err == nil {
-		q.RedirectFlash("/circle", page.Flash{Text: q.Translate("part.withdrawn")})
+		q.RedirectFlash("/circle", page.Flash{Text: q.Translate("split.withdrawn")})
 	}
 	return err
 }

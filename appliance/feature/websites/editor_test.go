@@ -39,18 +39,18 @@ func jsonField(r pagetest.Response, name string) string {
 }
 
 func checkInvitationAsksForDetails(c testEnv) {
-	form := c.ada.Get("/sites/new?title=Party&starter=invitation").WantText("Date", "Location", "@starter.ask.replies", "@sites.create")
+	form := c.ada.Get("/sites/new?title=Party&starter=invitation").WantText("Date", "Location", "@site-template.ask.replies", "@sites.create")
 	create := func(answers ...string) pagetest.Response {
 		return c.ada.PostForm("/sites/new", append([]string{"key", form.Field("key"), "title", form.Field("title"), "starter", "invitation", "place", "Our garden"}, answers...)...)
 	}
-	create("email", "ada@", "date", "2027-02-30", "time", "25:00").WantText("@starter.wrong.email", "Enter a date", "Enter a time").Matches(`value="(Our garden)"`)
+	create("email", "ada@", "date", "2027-02-30", "time", "25:00").WantText("@site-template.wrong.email", "Enter a date", "Enter a time").Matches(`value="(Our garden)"`)
 	c.ada.Get("/sites").WantNo("Party")
 	for range 2 {
 		if p := create("email", "ada@hens.example", "date", "2027-06-12", "time", "15:00", "message", "Bring <cake>"); p.FinalPath != partyOverviewPath {
 			c.t.Fatalf("the site is at %s", p.FinalPath)
 		}
 	}
-	c.ada.Get("/~party/").WantText("Where Our garden", "Bring <cake>").WantNo("@starter.ask.deadline").Matches(`(?s)<strong>(Saturday, 12 June 2027, 15:00)</strong>.*href="mailto:ada@hens.example\?subject=Yes"`)
+	c.ada.Get("/~party/").WantText("Where Our garden", "Bring <cake>").WantNo("@site-template.ask.deadline").Matches(`(?s)<strong>(Saturday, 12 June 2027, 15:00)</strong>.*href="mailto:ada@hens.example\?subject=Yes"`)
 }
 
 func checkPhotoIsPickedWithoutLocation(c testEnv) {
@@ -107,7 +107,7 @@ func checkInvitationIsEditedWithFields(c testEnv) {
 			c.t.Errorf("the form loses unsaved changes: %s", formattedText(p))
 		}
 	}
-	c.ada.postFields(partyEditPath, form, append(changes, "date", "0027-06-12", "what", "publish")...).WantText("@starter.wrong.date").WantHTML("Ada is *40*")
+	c.ada.postFields(partyEditPath, form, append(changes, "date", "0027-06-12", "what", "publish")...).WantText("@site-template.wrong.date").WantHTML("Ada is *40*")
 	c.ada.postFields(partyEditPath, form, "date", "12. 6. 2027", "what", "source").WantHTML(": 2027-06-12")
 	c.ada.Get(partyEditPath).WantNo("Ada is")
 	c.ada.postFields(partyEditPath, form, append(changes, "what", "publish")...).WantText("@sites.published")
@@ -168,7 +168,7 @@ func checkDraftPageCanBeMadeVisible(c testEnv) {
 	c.ada.PostMultipart("/sites/drop", "title", "Diary", "key", c.ada.Get("/sites/new").Field("key"), "files=diary.zip", makeZip(
 		"index.md", "Home", "yaml.md", "---\ndraft: true\n---\nSurprise", "toml.md", "+++\r\ntitle = 'Soon'\r\ndraft = true\r\n+++\r\nSurprise",
 		"twice.md", "---\ndraft: true\npublished: false\n---\nSurprise"))
-	c.ada.Get(editPath+"index.md").WantNo("@press.draft", "@sites.marked", "@sites.marked.hint")
+	c.ada.Get(editPath+"index.md").WantNo("@site-page.draft", "@sites.marked", "@sites.marked.hint")
 	c.ada.Get(editPath + "twice.md").WantText("@sites.marked.remove").WantNo(button)
 	for i, name := range []string{"yaml", "toml"} {
 		if got := strings.Count(c.ada.Get("/site/diary/pages").Body, label); got != 3-i {

@@ -101,7 +101,7 @@ func (u testUser) savePage(editURL, text string, settingsPath ...string) pagetes
 
 func checkPublishAndUndo(c testEnv) {
 	c.ada.savePage(eggsFrontEditPath, textareaContent(c.ada.Get(eggsFrontEditPath))).WantNo("@sites.draft")
-	c.ada.savePage(eggsFrontEditPath, "# Eggs\r\n\r\nbrown", "what", "look").WantText("brown", "@gate.draft")
+	c.ada.savePage(eggsFrontEditPath, "# Eggs\r\n\r\nbrown", "what", "look").WantText("brown", "@site-access.draft")
 	c.ada.Get(eggsOverviewPath).WantText("@count.change|n=There are unpublished")
 	c.bert.Get(eggsVisitorPath).WantNo("brown")
 	c.ada.PostForm(eggsOverviewPath, "what", "publish")
@@ -278,7 +278,7 @@ func checkKeeperDisablesSite(c testEnv) {
 func checkDeleteAndRestoreSite(c testEnv) {
 	const settingsPath = "/site/shop/more"
 	c.ada.PostForm(settingsPath, "what", "rename", "title", "Farm shop").WantText("Farm shop")
-	c.ada.PostForm(settingsPath, "what", "domain", "domain", "www.eggs.example").WantText("@hosts.typed.no-circle")
+	c.ada.PostForm(settingsPath, "what", "domain", "domain", "www.eggs.example").WantText("@site-domain.typed.no-circle")
 	for range 2 {
 		c.ada.PostForm(settingsPath, "what", "end").WantText("@collection.deleted|title=Farm shop", "@albums.ended.until")
 	}
@@ -317,7 +317,7 @@ func checkPartitionedBoxExplainsLimits(c testEnv) {
 	c.WaitUntil("the house is alone", 2*time.Minute, c.ada.TargetBox.RaftNode().Partitioned)
 	const partitionMessage = "Too few houses are online"
 	c.ada.savePage(eggsFrontEditPath, "alone").WantText("Draft saved", "Stored in 1 house", partitionMessage)
-	c.ada.PostForm(eggsOverviewPath, "what", "publish").WantText("@trouble.site-apart.what", "@count.change|n=There are unpublished")
+	c.ada.PostForm(eggsOverviewPath, "what", "publish").WantText("@problem.site-apart.what", "@count.change|n=There are unpublished")
 	c.ada.PostForm(eggsOverviewPath+"/who", "for", "all").WantText("@sites.waits", partitionMessage)
 	c.ada.PostForm("/sites/new", "title", "Hens", "starter", "empty").WantText(partitionMessage).Matches(`name="title" value="(Hens)"`)
 	c.ada.Get(eggsVisitorPath).WantText("still here")

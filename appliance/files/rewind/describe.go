@@ -139,7 +139,7 @@ func FormatCount(tr *i18n.Translator, n int) string {
 	if n < 1000 {
 		return strconv.Itoa(n)
 	}
-	return FormatCount(tr, n/1000) + tr.Translate("bring.thousands") + strconv.Itoa(1000 + n%1000)[1:]
+	return FormatCount(tr, n/1000) + tr.Translate("import.thousands") + strconv.Itoa(1000 + n%1000)[1:]
 }
 
 // FormatTime formats a time with its date and seconds, because a rewind depends on them.

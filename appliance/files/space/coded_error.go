@@ -5,8 +5,8 @@ type CodedError struct {
 	// Cause is the error of this package that the CodedError matches. It determines the HTTP
 	// status.
 	Cause error
-	// Code selects three translated messages, whose keys are "trouble.CODE.what",
-	// "trouble.CODE.lost" and "trouble.CODE.do". They say what happened, what was lost and what to
+	// Code selects three translated messages, whose keys are "problem.CODE.what",
+	// "problem.CODE.lost" and "problem.CODE.do". They say what happened, what was lost and what to
 	// do. MessageArgs holds the name and value pairs for the placeholders in the first message.
 	Code        string
 	MessageArgs []any

@@ -149,8 +149,8 @@ func UserErrorForCode(w *i18n.Translator, status int, code string) UserError {
 }
 
 func newUserError(w *i18n.Translator, status int, code string, args ...any) UserError {
-	key := "trouble." + code
-	t := UserError{Status: status, Problem: w.Translate(key+".what", args...), DataLossText: w.Translate("trouble.unchanged"), Advice: w.Translate(key + ".do")}
+	key := "problem." + code
+	t := UserError{Status: status, Problem: w.Translate(key+".what", args...), DataLossText: w.Translate("problem.unchanged"), Advice: w.Translate(key + ".do")}
 	if w.HasMessage(key + ".lost") {
 		t.DataLossText = w.Translate(key + ".lost")
 	}
@@ -165,8 +165,8 @@ type errorMapping struct {
 }
 
 // errorMappings returns the table that maps errors to HTTP statuses and message codes. The first
-// match wins. A code CODE selects the translated messages "trouble.CODE.what" (what happened),
-// "trouble.CODE.lost" (what was lost) and "trouble.CODE.do" (what to do). If a code has no ".lost"
+// match wins. A code CODE selects the translated messages "problem.CODE.what" (what happened),
+// "problem.CODE.lost" (what was lost) and "problem.CODE.do" (what to do). If a code has no ".lost"
 // message, the user is told that nothing was changed.
 func errorMappings() []errorMapping {
 	return []errorMapping{

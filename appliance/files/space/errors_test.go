@@ -14,7 +14,7 @@ func TestExplainError_AlwaysThreeSentences(t *testing.T) {
 	rows := append(errorMappings(), errorMapping{errors.New("disk on fire"), 500, "inside"})
 	for _, row := range rows {
 		tr := ExplainError(fmt.Errorf("put: %w", row.err))
-		if tr.Status != row.httpStatus || strings.Contains(tr.String(), "trouble.") {
+		if tr.Status != row.httpStatus || strings.Contains(tr.String(), "problem.") {
 			t.Errorf("%v: explained as %v", row.err, tr)
 		}
 		for _, s := range []string{tr.Problem, tr.DataLossText, tr.Advice} {

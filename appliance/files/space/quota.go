@@ -44,9 +44,9 @@ func explainOwnerQuota(w *i18n.Translator, err error) (UserError, bool) {
 		return UserError{}, false
 	}
 	t := newUserError(w, http.StatusInsufficientStorage, "own-room", "takes", w.FormatBytes(e.UsedBytes), "may", w.FormatBytes(e.QuotaBytes))
-	t.Advice = w.Translate("trouble.own-room.do", "keepers", w.JoinList(e.KeeperNames))
+	t.Advice = w.Translate("problem.own-room.do", "keepers", w.JoinList(e.KeeperNames))
 	if e.IsMemberWrite {
-		t.Problem = w.Translate("trouble.own-room.member", "takes", w.FormatBytes(e.UsedBytes), "may", w.FormatBytes(e.QuotaBytes))
+		t.Problem = w.Translate("problem.own-room.member", "takes", w.FormatBytes(e.UsedBytes), "may", w.FormatBytes(e.QuotaBytes))
 	}
 	return t, true
 }

@@ -22,12 +22,12 @@ func DegradedError(reason degraded.Reason) *Error {
 	w := i18n.English()
 	text := reason.FullText(w)
 	if reason.CanReadFiles() {
-		text += " " + w.Translate("stuck.command.export")
+		text += " " + w.Translate("degraded.command.export")
 	}
 	if reason.Code == degraded.CodeLocked {
-		text += " " + w.Translate("stuck.command.unlock")
+		text += " " + w.Translate("degraded.command.unlock")
 	} else if reason.IsFixedByReset() {
-		text += " " + w.Translate("stuck.command.anew")
+		text += " " + w.Translate("degraded.command.anew")
 	}
 	if reason.Detail != "" {
 		text += fmt.Sprintf(" %s: %q", w.Translate("home.fault.details"), reason.Detail)

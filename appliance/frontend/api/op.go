@@ -190,4 +190,4 @@ func (op RawOp[In]) Open(ctx context.Context, c *Client, in In) (*http.Response,
 }
 
 // ErrUnconfirmed refuses an operation until the user confirms it with a password or passkey.
-var ErrUnconfirmed = &i18n.Error{Key: "need.password", StableCode: CodeForbidden, Status: http.StatusForbidden, Field: "password"}
+var ErrUnconfirmed = &i18n.Error{Key: "required.password", StableCode: CodeForbidden, Status: http.StatusForbidden, Field: "password"}

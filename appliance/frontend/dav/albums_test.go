@@ -55,12 +55,12 @@ func TestAlbums_AreFoldersThatCannotBeRemoved(t *testing.T) {
 		pagetest.Want(t, list, ">"+href+"<")
 	}
 	d.expectBody("/Garden/bela.jpg", "of bela")
-	d.expectStatus(403, "DELETE", weddingAlbumPath, "").WantHTML("@trouble.album-stays.what")
+	d.expectStatus(403, "DELETE", weddingAlbumPath, "").WantHTML("@problem.album-stays.what")
 	d.expectStatus(403, "MOVE", weddingAlbumPath+"/", "", "Destination: /dav/anna/mine")
 	d.expectStatus(405, "MKCOL", weddingAlbumPath, "")
 	d.expectStatus(201, "MKCOL", "/anna/a", "")
 	d.expectStatus(403, "MOVE", "/anna/a", "", "Destination: /dav"+weddingAlbumPath)
-	d.expectStatus(403, "PUT", "/Garden/new.jpg", "new").WantHTML("@trouble.read-only.what")
+	d.expectStatus(403, "PUT", "/Garden/new.jpg", "new").WantHTML("@problem.read-only.what")
 }
 
 func TestCopyAndMove_AcrossSpaces(t *testing.T) {

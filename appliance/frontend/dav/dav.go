@@ -258,7 +258,7 @@ func ExplainError(w *i18n.Translator, err error) space.UserError {
 	t := space.ExplainErrorIn(w, err)
 	if e, ok := errors.AsType[*statusError](err); ok {
 		if t.Status == http.StatusInternalServerError {
-			t = space.UserError{Problem: w.Translate("trouble.program.what"), DataLossText: w.Translate("trouble.unchanged"), Advice: w.Translate("trouble.program.do")}
+			t = space.UserError{Problem: w.Translate("problem.program.what"), DataLossText: w.Translate("problem.unchanged"), Advice: w.Translate("problem.program.do")}
 		}
 		t.Status = e.status
 	}

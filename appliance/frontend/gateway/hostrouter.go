@@ -73,13 +73,13 @@ func (h *hostRouter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	switch {
 	case site == hostUnassignedSubdomain:
-		writePlainError(w, r, http.StatusNotFound, "hosts.nobody")
+		writePlainError(w, r, http.StatusNotFound, "site-domain.nobody")
 	case r.TLS != nil:
 		h.serveEncrypted(w, r, host, site)
 	case site == hostSiteReady || site == hostSiteServedElsewhere:
 		http.Redirect(w, r, h.originFor(host)+r.URL.RequestURI(), http.StatusTemporaryRedirect)
 	case site == hostAwaitingCert || site == hostUnverifiedCustomDomain && fromInternet:
-		writePlainError(w, r, http.StatusServiceUnavailable, "hosts.soon")
+		writePlainError(w, r, http.StatusServiceUnavailable, "site-domain.soon")
 	case len(names) == 0:
 		RejectInternetPlaintext(h.next).ServeHTTP(w, r)
 	default:

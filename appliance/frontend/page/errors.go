@@ -63,7 +63,7 @@ func (request *Request) RenderDownloadError(err error) error {
 	if !errors.Is(err, budget.ErrExhausted) {
 		return err
 	}
-	title := request.Translate("trouble.title")
+	title := request.Translate("problem.title")
 	body := Message{Title: title, Text: request.Translate("zip.busy"), Link: "/", LinkText: request.Translate("nothing.link")}
 	request.W.Header().Set("Retry-After", "60")
 	request.W.WriteHeader(http.StatusTooManyRequests)

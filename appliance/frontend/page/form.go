@@ -131,7 +131,7 @@ func (f *Form) Require(names ...string) bool {
 	ok := true
 	for _, name := range names {
 		if f.Get(name) == "" {
-			f.AddError(name, "need."+name)
+			f.AddError(name, "required."+name)
 			ok = false
 		}
 	}

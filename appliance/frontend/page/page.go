@@ -395,7 +395,7 @@ func (request *Request) RedirectWithMessage(to, text string) error {
 func (request *Request) RenderError(err error) {
 	userErr := space.ExplainErrorIn(request.Translator, err)
 	if _, text, ok := FormErrorMessage(request.Translator, ExplainTimeout(err, request.IsPartitioned)); ok {
-		userErr = space.UserError{Status: http.StatusBadRequest, Problem: request.Translate("trouble.title"), Advice: text} // the text is too long for a heading
+		userErr = space.UserError{Status: http.StatusBadRequest, Problem: request.Translate("problem.title"), Advice: text} // the text is too long for a heading
 	}
 	if account.SetRetryAfter(request.W.Header(), err) {
 		userErr.Status = http.StatusTooManyRequests
@@ -408,7 +408,7 @@ func (request *Request) RenderError(err error) {
 	if userErr.Status == http.StatusInsufficientStorage && request.UserSession.Account != "" {
 		body.Link, body.LinkText = "/storage", request.Translate("home.do.room")
 	}
-	if err := request.Render("message", Page{Title: request.Translate("trouble.title"), Body: body}); err != nil {
+	if err := request.Render("message", Page{Title: request.Translate("problem.title"), Body: body}); err != nil {
 		request.Logger.Error("cannot serve page", "err", err)
 	}
 }

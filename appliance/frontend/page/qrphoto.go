@@ -17,7 +17,7 @@ func (request *Request) ParseQRPhotoForm() (f *Form, text string) {
 	f = request.NewFormWithValues(request.RestoreSavedPasswords(values))
 	switch {
 	case errors.Is(err, errNoPhoto):
-		f.AddError("photo", "need.photo")
+		f.AddError("photo", "required.photo")
 	case err != nil && (!f.SetError(err, "photo") || f.Error != ""):
 		f.Error = ""
 		f.AddError("photo", "error.no-code")

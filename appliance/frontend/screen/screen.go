@@ -147,11 +147,11 @@ func (p Presenter) Content(ctx context.Context) (panel.ScreenContent, panel.LEDS
 		}
 	}
 	if state.IsReleaseTooOld {
-		s.StatusText, light = tr.Translate("stuck.screen", "head", tr.Translate("old.waits.head")), panel.LEDError
+		s.StatusText, light = tr.Translate("degraded.screen", "head", tr.Translate("old.waits.head")), panel.LEDError
 	}
 	if s.ClaimCode.Value == "" && state.KeyRecoveryCode != "" {
 		s.ClaimCode.Value = state.KeyRecoveryCode
-		s.StatusText += " " + tr.Translate("torch.screen", "name", state.KeeperName)
+		s.StatusText += " " + tr.Translate("handover.screen", "name", state.KeeperName)
 	}
 	if len(box.FirstBoot.VerificationWords) > 0 {
 		s.StatusText += " " + tr.Translate("screen.words")
@@ -174,7 +174,7 @@ func (p Presenter) Content(ctx context.Context) (panel.ScreenContent, panel.LEDS
 func panelSummary(tr *i18n.Translator, b boxapi.BoxInfo, r status.Report) (string, panel.LEDState) {
 	switch {
 	case !b.DegradedReason.IsZero():
-		return tr.Translate("stuck.screen", "head", b.DegradedReason.Heading(tr)), degradedLEDState(b.DegradedReason)
+		return tr.Translate("degraded.screen", "head", b.DegradedReason.Heading(tr)), degradedLEDState(b.DegradedReason)
 	case b.FirstBoot.Phase == firstboot.StageSearchingForGiver, b.FirstBoot.Phase == firstboot.StageJoining, b.FirstBoot.Phase == firstboot.StageCreatingCircle, b.FirstBoot.Phase == firstboot.StageResettingPassword:
 		return b.FirstBoot.Message, panel.LEDBusy
 	case b.FirstBoot.Phase != firstboot.StageIdle:
@@ -184,7 +184,7 @@ func panelSummary(tr *i18n.Translator, b boxapi.BoxInfo, r status.Report) (strin
 	case !b.IsClaimed:
 		text := tr.Translate("screen.nobody")
 		if b.ClaimCode == "" && !b.HasPrintedClaimCode { // the box was prepared for a friend, but has no valid code with which to become its keeper
-			text = tr.Translate("hello.gift.broken")
+			text = tr.Translate("first-run.gift.broken")
 		}
 		if len(b.FirstBoot.SDCardProblems) > 0 {
 			text = tr.Translate("screen.card", "problem", i18n.EnsureFullStop(b.FirstBoot.SDCardProblems[0])) + " " + text

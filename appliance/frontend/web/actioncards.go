@@ -108,17 +108,19 @@ func isAskedToSign(p status.Petition, who ident.AccountID) bool {
 // keepers have declared.
 func (q *request) confirmBoxLossCard(p status.Petition) page.ActionCard {
 	place := q.Translator.FormatBoxAndHouse(p.BoxName, p.HouseName)
-	titleKey, textKey := "deed.gone", "deed.gone.said"
+	cardKey := "deed.gone "
+	titleKey, textKey := "action-card.gone", "action-card.gone.said"
 	if p.DeclaresStolen {
-		titleKey, textKey = "deed.stolen", "deed.stolen.said"
+		cardKey = "deed.stolen "
+		titleKey, textKey = "action-card.stolen", "action-card.stolen.said"
 	}
-	needs := q.Translate("deed.needs", "n", p.SignaturesNeeded)
+	needs := q.Translate("action-card.needs", "n", p.SignaturesNeeded)
 	if q.lacksSigningKey() {
-		needs = q.Translate("signs.not-you", "n", p.SignaturesNeeded)
+		needs = q.Translate("signatures.not-you", "n", p.SignaturesNeeded)
 	}
 	text := q.Translate(textKey, "by", q.Translator.JoinList(p.SignedBy), "since", q.FormatTime(p.Since)) + " " + needs
-	return page.ActionCard{Key: titleKey + " " + string(p.ID), Heading: i18n.Capitalize(q.Translate(titleKey, "place", place)), Text: text,
-		ButtonPath: "/circle/gone?box=" + url.QueryEscape(string(p.ID)), ButtonLabel: q.Translate("deed.answer"), ReplacedFaultCode: status.CodeRemovalPetitionPending}
+	return page.ActionCard{Key: cardKey + string(p.ID), Heading: i18n.Capitalize(q.Translate(titleKey, "place", place)), Text: text,
+		ButtonPath: "/circle/gone?box=" + url.QueryEscape(string(p.ID)), ButtonLabel: q.Translate("action-card.answer"), ReplacedFaultCode: status.CodeRemovalPetitionPending}
 }
 
 // lostBoxCard returns a card that explains how to get a new box, for a keeper whose boxes are all
@@ -136,15 +138,15 @@ func (q *request) lostBoxCard(r status.Report) (d page.ActionCard, ok bool) {
 			return d, false // the user still has a running box
 		case b.Status == roster.StatusActive:
 			ok = true
-			d = page.ActionCard{Key: "silent " + string(b.ID), Heading: q.Translate("deed.silent", "place", place), Text: q.Translate("deed.silent.text")}
+			d = page.ActionCard{Key: "silent " + string(b.ID), Heading: q.Translate("action-card.silent", "place", place), Text: q.Translate("action-card.silent.text")}
 		case !ok && (b.Status == roster.StatusLost || b.Status == roster.StatusStolen):
 			ok = true
-			d = page.ActionCard{Key: "burnt " + string(b.ID), Heading: q.Translate("deed.burnt.plain", "place", place), Text: q.Translate("deed.burnt.text")}
+			d = page.ActionCard{Key: "burnt " + string(b.ID), Heading: q.Translate("action-card.burnt.plain", "place", place), Text: q.Translate("action-card.burnt.text")}
 			if own, _ := r.SpaceByName(q.UserSession.LoginName); len(own.HousesWithCompleteCopy) > 0 && !r.HasStrandedWritesOf(q.UserSession.LoginName) { // a reachable house has all of the user's files
-				d.Heading = q.Translate("deed.burnt", "place", place)
+				d.Heading = q.Translate("action-card.burnt", "place", place)
 			}
 		}
 	}
-	d.Heading, d.ButtonPath, d.ButtonLabel = i18n.Capitalize(d.Heading), "/circle/new", q.Translate("deed.new")
+	d.Heading, d.ButtonPath, d.ButtonLabel = i18n.Capitalize(d.Heading), "/circle/new", q.Translate("action-card.new")
 	return d, ok
 }

@@ -19,8 +19,8 @@ func TestActionCards_AfterBoxIsLost(t *testing.T) {
 	w.admitBox(3, "Hill Farm", "Hilda", "cleo", "Cleo Dunn")
 	w.offlineBoxes[testBoxKey(3).BoxID()] = true
 	ada, ben, cleo := w.newLoggedInBrowser("ada"), w.newLoggedInBrowser("ben"), w.newLoggedInBrowser("cleo")
-	cleo.Get("/").WantHTML("@deed.silent|place=Hilda at Hill Farm", `href="/circle/new"`)
-	cleo.Get("/circle/new").WantHTML("@new.gone.head", "@replace.waiting|names=Ada Brown and Ben Carter", "@hello.replace", "“cleo”", "@new.get.later")
+	cleo.Get("/").WantHTML("@action-card.silent|place=Hilda at Hill Farm", `href="/circle/new"`)
+	cleo.Get("/circle/new").WantHTML("@new.gone.head", "@replace.waiting|names=Ada Brown and Ben Carter", "@first-run.replace", "“cleo”", "@new.get.later")
 	cleo.Get("/circle/gone?box=Hilda").Click("@new.title").WantText("@new.gone.head")
 	ben.Get("/circle/gone?box=Hilda").WantNo("/circle/new")
 
@@ -28,14 +28,14 @@ func TestActionCards_AfterBoxIsLost(t *testing.T) {
 	res := ada.Get("/circle").WantHTML("Ada Brown reported Hilda at Hill Farm as stolen.", "@fault.gone-waits.do|asked=Ben Carter")
 	res.WantNo("Was Hilda at Hill Farm stolen?")
 	ben.Get("/circle").WantNo("@fault.gone-waits.do")
-	res = ben.Get("/").WantHTML("@deed.stolen|place=Hilda at Hill Farm", "Reported by Ada Brown", "@deed.needs.one")
+	res = ben.Get("/").WantHTML("@action-card.stolen|place=Hilda at Hill Farm", "Reported by Ada Brown", "@action-card.needs.one")
 	res.WantNo("@fault.gone-waits.do")
 	hilda := string(testBoxKey(3).BoxID())
 	res.WantHTML(`href="/circle/gone?box=` + hilda + `"`)
 	ben.Get("/circle/gone?box="+hilda).WantHTML("Reported by Ada Brown", "@gone.signs.one", `type="hidden" name="fate" value="stolen"`)
 	ben.PostForm("/circle/gone", "box", hilda, "fate", "stolen", "confirm", "Hill Farm", "password", testPassword)
 
-	w.newLoggedInBrowser("cleo").Get("/").WantHTML("@deed.burnt|place=Hilda at Hill Farm", "Get a new box")
+	w.newLoggedInBrowser("cleo").Get("/").WantHTML("@action-card.burnt|place=Hilda at Hill Farm", "Get a new box")
 	cleo.Get("/circle/new").WantNo("@new.gone.head")
 	ben.Get("/").WantNo("stolen?", "/circle/new")
 
@@ -47,7 +47,7 @@ func TestActionCards_AfterBoxIsLost(t *testing.T) {
 	if strings.Index(home, i18n.English().Translate("theft.button")) > strings.Index(home, "show=conflicts") {
 		t.Error("the theft is not the first card")
 	}
-	ben.Get("/circle/log").WantText("@diary.copies-whole").WantNo("@lost.not-by-this", "@lost.nothing")
+	ben.Get("/circle/log").WantText("@eventlog.copies-whole").WantNo("@lost.not-by-this", "@lost.nothing")
 }
 
 func TestActionCards_LeadOnlyTheOwnerToConflicts(t *testing.T) {
@@ -77,10 +77,10 @@ func TestHome_NeverAsksNonKeeperToInviteBox(t *testing.T) {
 		t.Fatal(err)
 	}
 	keeper, robin := w.newLoggedInBrowser("ada"), w.newLoggedInBrowser("robin")
-	keeper.Get("/").WantHTML("@calm.alone", `href="/invite/box"`)
+	keeper.Get("/").WantHTML("@summary.alone", `href="/invite/box"`)
 	checkHome := func(line string) {
 		t.Helper()
-		robin.Get("/").WantHTML(line).WantNo("/invite/", "@circle.invite.box~nvite a friend", "@calm.alone")
+		robin.Get("/").WantHTML(line).WantNo("/invite/", "@circle.invite.box~nvite a friend", "@summary.alone")
 	}
 	checkHome("Your files are stored here")
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")

@@ -24,7 +24,7 @@ func TestAdmission_ApprovalNeedsPassword(t *testing.T) {
 		{"/circle/home", "@returns.button", "Hilda", "@returns.yes"},
 	} {
 		prompt := ada.Get(c.path).Submit(c.button).WantStatus(http.StatusOK).WantText("@admit.title|box=" + c.box)
-		prompt = prompt.Submit("@admit.button", "password", "").WantText("@need.password")
+		prompt = prompt.Submit("@admit.button", "password", "").WantText("@required.password")
 		prompt = prompt.Submit("@admit.button", "password", "a guess").WantStatus(http.StatusUnprocessableEntity).WantNo("a guess")
 		ada.Get(c.path).Find("button", c.button) // the box is still waiting
 		prompt.Submit("@admit.button", "password", testPassword).WantText(c.done + "|box=" + c.box)
@@ -39,12 +39,12 @@ func TestAdmission_PreApprovedGiftNeedsPassword(t *testing.T) {
 	}
 	ada.usePasskey("ada")
 	gift := ada.PostForm("/invite/gift", "invitee", "Dora", "house", "Quay", "waived", "yes", "passkey", "yes")
-	gift.Click("@present.file.button").WantHeader("Content-Type", "application/octet-stream")
+	gift.Click("@gift-setup.file.button").WantHeader("Content-Type", "application/octet-stream")
 
 	w.now = func() time.Time { return time.Now().Add(6 * time.Minute) }
-	prompt := gift.Click("@present.file.button").WantText("@admit.gift")
-	prompt.Submit("@present.file.button", "password", "a guess").WantStatus(http.StatusUnprocessableEntity)
-	prompt.Submit("@present.file.button", "password", testPassword).WantHeader("Content-Type", "application/octet-stream")
+	prompt := gift.Click("@gift-setup.file.button").WantText("@admit.gift")
+	prompt.Submit("@gift-setup.file.button", "password", "a guess").WantStatus(http.StatusUnprocessableEntity)
+	prompt.Submit("@gift-setup.file.button", "password", testPassword).WantHeader("Content-Type", "application/octet-stream")
 
 	prompt = ada.Get("/invite/gift").Submit("@gift.extend").WantNo("@gift.extended")
 	prompt.Submit("@admit.button", "password", testPassword).WantText("@gift.extended")

@@ -37,7 +37,7 @@ func TestAdoptDisk_RequiresUnclaimedBoxAndCode(t *testing.T) {
 	b.Get("/").WantNo("/found")
 	disks.disks = []datadisk.CandidateDisk{{DevicePath: "/dev/sda", Name: "Extreme 55AE", Size: 1000204886016, HasDataPartition: true}}
 	body := b.Get("/").Body
-	pagetest.Want(t, body, "Restore from a disk", "@hello.disk.text|disk=Extreme 55AE")
+	pagetest.Want(t, body, "Restore from a disk", "@first-run.disk.text|disk=Extreme 55AE")
 	body = b.Get("/found").Body
 	pagetest.Want(t, body, "@found.text", "Use “Extreme 55AE” (1.0 TB)", "Setup code")
 	twin := disks.disks[0]

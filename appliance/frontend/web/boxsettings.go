@@ -97,17 +97,17 @@ func (q *request) renderBoxSettings(f *page.Form) error {
 func (q *request) handleSaveBoxSettings(f *page.Form) error {
 	quotaBytes, uploadBits := f.ParseField("given", userinput.Size), f.ParseField("upload", userinput.Speed)
 	if uploadBits != 0 && uploadBits < minUploadBits {
-		f.AddError("upload", "need.upload")
+		f.AddError("upload", "required.upload")
 	} else if uploadBits > 1e6*userinput.Megabit {
 		f.AddError("upload", "input.too-large", "text", f.Get("upload"))
 	}
 	share, err := circle.ParseKeeperShare(cmp.Or(f.Get("reserve"), strconv.Itoa(q.cfg.CircleRecords.KeeperShare())))
 	if err != nil {
-		f.AddError("reserve", "need.reserve")
+		f.AddError("reserve", "required.reserve")
 	}
 	from, to, ok := parseTimeRange(f.Get("from"), f.Get("until"))
 	if !ok {
-		f.AddError("from", "need.hours")
+		f.AddError("from", "required.hours")
 	}
 	if f.Failed() {
 		return q.renderBoxSettings(f)
@@ -203,7 +203,7 @@ func (q *request) handleSetWantedCopyCount(f *page.Form) error {
 	rerender := func(f *page.Form) error { return q.renderAccount(f, "copies") }
 	n, ok := userinput.IntegerInRange(f.Get("copies"), 1, circlestate.MaxCopies)
 	if !ok {
-		f.AddError("copies", "need.copies")
+		f.AddError("copies", "required.copies")
 		return rerender(f)
 	}
 	if err := q.cfg.CircleRecords.SetWantedCopies(q.R.Context(), q.UserSession.LoginName, n); err != nil {
@@ -221,11 +221,11 @@ func (q *request) visitorBandwidthText() (usage, limitNotice string) {
 	}
 	m := q.cfg.Shaper.MonthlyUsage()
 	if m.IsExhausted() && !m.IsBoxCapped {
-		return "", q.Translate("line.rests", "limit", q.Translator.FormatBytes(m.LimitBytes), "until", q.Translator.FormatRelativeTime(m.ResumesAt, q.Now()))
+		return "", q.Translate("bandwidth.rests", "limit", q.Translator.FormatBytes(m.LimitBytes), "until", q.Translator.FormatRelativeTime(m.ResumesAt, q.Now()))
 	}
-	text := q.Translate("line.share", "limit", q.Translator.FormatBytes(m.LimitBytes))
+	text := q.Translate("bandwidth.share", "limit", q.Translator.FormatBytes(m.LimitBytes))
 	if m.SentBytes > 0 {
-		text += " " + q.Translate("line.used", "sent", q.Translator.FormatBytes(m.SentBytes))
+		text += " " + q.Translate("bandwidth.used", "sent", q.Translator.FormatBytes(m.SentBytes))
 	}
 	return text, ""
 }

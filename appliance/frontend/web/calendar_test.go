@@ -175,11 +175,11 @@ func TestContacts_Paginate(t *testing.T) {
 func TestOrganizerImport_ReportsResult(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	const choir = "Choir|DTSTART:20260303T190000"
-	pagetest.Want(t, b.importOrganizerFile(buildICalendar(choir, "Dentist|DTSTART:soon")), "1 event imported.", "@import.failed.one", "Dentist", "@import.why.date")
-	pagetest.Want(t, b.importOrganizerFile(buildICalendar(choir, "Market|DTSTART:20260304T090000")), "2 events imported.", "@import.came.one", "@import.already.one")
-	pagetest.Want(t, b.importOrganizerFile(buildICalendar(choir)), "@import.nothing", "@import.already.one")
+	pagetest.Want(t, b.importOrganizerFile(buildICalendar(choir, "Dentist|DTSTART:soon")), "1 event imported.", "@calendar-import.failed.one", "Dentist", "@calendar-import.why.date")
+	pagetest.Want(t, b.importOrganizerFile(buildICalendar(choir, "Market|DTSTART:20260304T090000")), "2 events imported.", "@calendar-import.came.one", "@calendar-import.already.one")
+	pagetest.Want(t, b.importOrganizerFile(buildICalendar(choir)), "@calendar-import.nothing", "@calendar-import.already.one")
 	for file, want := range map[string]string{"\xd0\xcf\x11\xe0": "Excel workbooks", "\x89PNG\x00": "isn’t a calendar or contacts file", "PK\x03\x04 cut": "can’t be unzipped"} {
-		pagetest.Want(t, b.importOrganizerFile(file), want, "@import.instead")
+		pagetest.Want(t, b.importOrganizerFile(file), want, "@calendar-import.instead")
 	}
 	b.Upload("/import", "export").WantHTML("Select a file.")
 }
@@ -193,7 +193,7 @@ func TestOrganizerImport_KeepsCalendarsOfGoogleZipSeparate(t *testing.T) {
 		io.WriteString(f, strings.Replace(buildICalendar(name+" day|DTSTART:20260303T190000"), "VERSION", "X-WR-CALNAME:"+name+"\nVERSION", 1))
 	}
 	z.Close()
-	pagetest.Want(t, b.importOrganizerFile(file.String()), "@import.into|names=“Family” and “Garden”")
+	pagetest.Want(t, b.importOrganizerFile(file.String()), "@calendar-import.into|names=“Family” and “Garden”")
 	b.UploadFields = []string{"calendar", "Garden"}
 	b.importOrganizerFile(buildICalendar("Weeding|DTSTART:20260304T090000"))
 	res := b.Get("/calendar?day=2026-03-03")

@@ -91,7 +91,7 @@ func TestChecklist_FollowsProgressUntilDismissed(t *testing.T) {
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	b.wantHomeContent(t, "2 of 4 done")
 	body := b.PostForm("/me/card", "answer", "show").Body
-	pagetest.Want(t, body, "@fridge.fire")
+	pagetest.Want(t, body, "@emergency-card.fire")
 	b.wantHomeContent(t, "3 of 4 done")
 
 	body = b.PostForm("/me/checklist").Body

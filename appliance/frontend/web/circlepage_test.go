@@ -32,7 +32,7 @@ func TestInviteUser_CreatesAccount(t *testing.T) {
 	granny := w.newBrowser()
 	path := link[strings.Index(link, "/welcome"):]
 	granny.Get(path).WantHTML("Ada Brown invited you.", `value="granny.mo"`, "@welcome.privacy")
-	granny.PostForm(path, "person", "Granny Mo", "login", "ada", "password", testPassword).WantHTML("@said.refused.name-taken")
+	granny.PostForm(path, "person", "Granny Mo", "login", "ada", "password", testPassword).WantHTML("@refusal.refused.name-taken")
 	granny.PostForm(path, "person", "Granny Mo", "login", "granny", "password", testPassword).WantHTML("@welcome.done|login=granny")
 	w.newBrowser().Get(path).WantHTML("@code.invite-over")
 	b.Get("/circle").WantHTML("Granny Mo", "Mill Lane")
@@ -91,10 +91,10 @@ func TestJoinRequest_ShowsKeeperName(t *testing.T) {
 
 func TestInviteBox_CreateApproveAndRevoke(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	b.PostForm("/invite/box").WantHTML("http://redhen.local/p#", "<svg", "@waiting.none", "@ticket.until")
+	b.PostForm("/invite/box").WantHTML("http://redhen.local/p#", "<svg", "@waiting.none", "@box-invitation.until")
 	shown := b.Path
 	linkPage := w.newLoggedInBrowser("ada").PostForm("/invite/box", "friend", "home")
-	linkPage.WantHTML("Ada Brown invited you to Riverside.", "http://redhen.local/p?at=Mill&#43;Lane&amp;by=Ada&#43;Brown&amp;circle=Riverside#", `href="sms:?&amp;body=Ada%20Brown`, "@ticket.until")
+	linkPage.WantHTML("Ada Brown invited you to Riverside.", "http://redhen.local/p?at=Mill&#43;Lane&amp;by=Ada&#43;Brown&amp;circle=Riverside#", `href="sms:?&amp;body=Ada%20Brown`, "@box-invitation.until")
 	linkPage.WantNo("<svg viewBox")
 	other := w.newBrowser()
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
@@ -123,7 +123,7 @@ func TestInviteBox_CreateApproveAndRevoke(t *testing.T) {
 
 func TestAppPassword_CreateAndRevoke(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	b.PostForm("/me/devices", "device", "").WantHTML("@need.device")
+	b.PostForm("/me/devices", "device", "").WantHTML("@required.device")
 	res := b.PostForm("/me/devices", "device", "laptop")
 	res.WantHTML("http://192.168.1.20/dav/ada/", "hen-", "Map network drive", "@device.windows.own", "FileSizeLimitInBytes")
 	acc, err := w.Account("ada")
@@ -138,7 +138,7 @@ func TestAppPassword_CreateAndRevoke(t *testing.T) {
 func TestChangePassword_EndsOtherSessions(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	elsewhere := w.newLoggedInBrowser("ada")
-	b.PostForm("/me/password", "old-password", "wrong", "password", "four black hens").WantHTML("@visit.password.wrong")
+	b.PostForm("/me/password", "old-password", "wrong", "password", "four black hens").WantHTML("@guest.password.wrong")
 	b.PostForm("/me/password", "old-password", testPassword, "password", "hen").WantHTML("easy to guess")
 	b.PostForm("/me/password", "old-password", testPassword, "password", "four black hens").WantHTML("Password changed.")
 	if res := elsewhere.Fetch("/me"); res.StatusCode == 200 {
@@ -150,11 +150,11 @@ func TestDeclareLost_RemovesBox(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	b.Get("/circle/lost").WantHTML("/circle/gone?box=" + string(testBoxKey(2).BoxID())).WantNo("box=" + string(w.key.BoxID()))
-	b.Get("/circle/gone?box=Olive").WantHTML("@gone.head|box=Olive", "@brief.here", "@gone.signs.one")
+	b.Get("/circle/gone?box=Olive").WantHTML("@gone.head|box=Olive", "@takeover-summary.here", "@gone.signs.one")
 	w.offlineBoxes[testBoxKey(2).BoxID()] = true
-	b.Get("/circle/gone?box=Olive").WantHTML("Olive at Oak Street has been offline since", "@brief.lost|house=Oak Street")
+	b.Get("/circle/gone?box=Olive").WantHTML("Olive at Oak Street has been offline since", "@takeover-summary.lost|house=Oak Street")
 	b.PostForm("/circle/gone", "box", "Olive", "confirm", "Oak Lane", "password", testPassword).WantHTML("The house name doesn’t match.")
-	b.PostForm("/circle/gone", "box", "Olive", "confirm", "Oak Street", "password", "wrong").WantHTML("@visit.password.wrong")
+	b.PostForm("/circle/gone", "box", "Olive", "confirm", "Oak Street", "password", "wrong").WantHTML("@guest.password.wrong")
 	b.PostForm("/circle/gone", "box", "Olive", "confirm", "Oak Street", "password", testPassword).WantHTML("@gone.done|box=Olive")
 	if w.Roster().IsActive(testBoxKey(2).BoxID()) {
 		t.Error("it is a member still")
@@ -171,9 +171,9 @@ func TestDeclareStolen_MarksActiveOrLostBox(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	res := b.Get("/circle/gone?box=Olive")
-	res.WantHTML("@gone.fate", "@gone.fate.hint", "@brief.stolen")
+	res.WantHTML("@gone.fate", "@gone.fate.hint", "@takeover-summary.stolen")
 	res = b.PostForm("/circle/gone", "box", "Olive", "fate", "stolen", "confirm", "Oak Street", "password", "wrong")
-	res.WantHTML("@visit.password.wrong", `value="stolen" aria-describedby="h-fate" checked`)
+	res.WantHTML("@guest.password.wrong", `value="stolen" aria-describedby="h-fate" checked`)
 	res = b.PostForm("/circle/gone", "box", "Olive", "fate", "stolen", "confirm", "Oak Street", "password", testPassword)
 	res.WantHTML("@gone.done.stolen|box=Olive", "@fault.box-stolen.what|place=Olive at Oak Street", `href="/me"`)
 	w.admitBox(3, "Hill Farm", "Hilda", "cleo", "Cleo Hill")
@@ -181,7 +181,7 @@ func TestDeclareStolen_MarksActiveOrLostBox(t *testing.T) {
 	if h, _ := w.Roster().Box(testBoxKey(3).BoxID()); h.Status != roster.StatusLost {
 		t.Errorf("Hilda is %v", h.Status)
 	}
-	b.Get("/circle/gone?box=Hilda").WantHTML("@gone.head.stolen|box=Hilda", "@brief.former|place=Hilda at Hill Farm", "@brief.stolen")
+	b.Get("/circle/gone?box=Hilda").WantHTML("@gone.head.stolen|box=Hilda", "@takeover-summary.former|place=Hilda at Hill Farm", "@takeover-summary.stolen")
 	b.PostForm("/circle/gone", "box", "Hilda", "confirm", "Hill Farm", "password", testPassword)
 	for _, n := range []int{2, 3} {
 		if box, _ := w.Roster().Box(testBoxKey(n).BoxID()); box.Status != roster.StatusStolen {
@@ -251,7 +251,7 @@ func TestJoinPage_ListsUnclaimedBoxesWhenClaimed(t *testing.T) {
 	w.unclaimedBoxes = []netip.Addr{netip.MustParseAddr("192.168.1.41"), netip.MustParseAddr("203.0.113.9")}
 	res := w.newBrowser().Get("/p").WantHTML("<h1>Is the invitation for this box?</h1>", `href="http://192.168.1.41/p" data-ticket`, "@taken.paste")
 	res.WantNo("203.0.113.9")
-	res = b.PostForm("/invite/box").WantHTML("@ticket.fresh", `href="http://192.168.1.41/p#`)
+	res = b.PostForm("/invite/box").WantHTML("@box-invitation.fresh", `href="http://192.168.1.41/p#`)
 	if ticket := pagetest.Between(res.Body, `href="http://192.168.1.41/p#`, `"`); len(ticket) < 38 {
 		t.Errorf("%q has no invite", ticket)
 	}

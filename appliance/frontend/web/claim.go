@@ -114,7 +114,7 @@ func (q *request) parseUser(f *page.Form) (circle.UserDetails, bool) {
 		p.LoginName, p.IsLoginGenerated = account.SuggestLoginName(p.FullName), true
 	}
 	if p.LoginName == "" {
-		f.AddError("login", "need.login")
+		f.AddError("login", "required.login")
 		return p, false
 	}
 	if err := account.CheckLoginName(p.LoginName); err != nil {

@@ -87,7 +87,7 @@ func TestDiskPage_MovesOnlyAfterConfirmation(t *testing.T) {
 	d.available = append(d.available, datadisk.CandidateDisk{DevicePath: "/dev/sdb", Name: "Extreme 55AE"})
 	b.PostForm("/box/disk", "disk-name", "Extreme 55AE", "disk-password", testPassword).WantText("@disk.alike")
 	d.available = d.available[:1]
-	for typed, want := range map[string]string{"": "@need.disk-name", "yes": "@disk.name"} {
+	for typed, want := range map[string]string{"": "@required.disk-name", "yes": "@disk.name"} {
 		b.PostForm("/box/disk", "disk-name", typed, "disk-password", testPassword).WantText(want)
 	}
 	assertNeedsPassword(t, b, "/box/disk", "disk-password", "disk-name", "Extreme 55AE")

@@ -59,7 +59,7 @@ func TestLockedPage_NamesKeepersOnlyAtHomeAndWarnsOfReset(t *testing.T) {
 		if strings.Contains(body, "Anna") != isHome || strings.Contains(body, "Anna and &lt;b&gt;Ben") != isHome {
 			t.Errorf("from %s: %s", from, body)
 		}
-		pagetest.Want(t, body, "@stuck.locked.reset")
+		pagetest.Want(t, body, "@degraded.locked.reset")
 		pagetest.WantNo(t, body, "@new.files.text~restored automatically")
 	}
 }
@@ -70,7 +70,7 @@ func TestEncryptingPage_ShowsProgressAndOffersNoReset(t *testing.T) {
 		r.Header.Set("Accept", "text/html")
 		body := serveDegraded(t, degraded.Reason{Code: degraded.CodeEncrypting, Percent: 42}, r, nil).Body.String()
 		pagetest.Want(t, body, `<progress max="100" value="42"`)
-		pagetest.WantNo(t, body, "@stuck.anew.line~redhen reset", "/unlock")
+		pagetest.WantNo(t, body, "@degraded.anew.line~redhen reset", "/unlock")
 	}
 }
 

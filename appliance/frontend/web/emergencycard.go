@@ -60,7 +60,7 @@ func (q *request) handleEmergencyCardPage() error {
 		}
 	}
 	collation.Sort(card.Contacts, func(l emergencyContact) string { return l.HouseName })
-	return q.Render("fridge", page.Page{Title: q.Translate("fridge.title"), ActiveTab: "more", Body: card, ExtraStylesheet: "fridge.css"})
+	return q.Render("fridge", page.Page{Title: q.Translate("emergency-card.title"), ActiveTab: "more", Body: card, ExtraStylesheet: "fridge.css"})
 }
 
 // findGiftRecipient returns the name of the person whom an unclaimed gift is for, or "". Only the
@@ -88,7 +88,7 @@ func (q *request) handleEmergencyCardOfferAnswer(f *page.Form) error {
 	case err != nil:
 		return err
 	default:
-		q.RedirectFlash("/", page.Flash{Text: q.Translate("fridge.later.done")})
+		q.RedirectFlash("/", page.Flash{Text: q.Translate("emergency-card.later.done")})
 	}
 	return nil
 }

@@ -72,7 +72,7 @@ func (q *request) homeAddress() wifiui.HomeAddress {
 func (q *request) renderSetup() error { return q.renderSetupWithForm(q.NewForm()) }
 
 func (q *request) renderSetupWithForm(f *page.Form) error {
-	return q.Render("hello", page.Page{Title: q.Translate("hello.title"), Form: f, Body: q.newSetupBody(), AutoUpdates: q.firstBootState().Stage != firstboot.StageIdle})
+	return q.Render("hello", page.Page{Title: q.Translate("first-run.title"), Form: f, Body: q.newSetupBody(), AutoUpdates: q.firstBootState().Stage != firstboot.StageIdle})
 }
 
 // handleLiveSetup serves live updates of the setup page until the box is in a circle. It then makes

@@ -51,11 +51,11 @@ func TestSetupPage_ShowsSDCardProgress(t *testing.T) {
 	})
 	b := w.newBrowser()
 	res := b.Get("/")
-	res.WantHTML("@hello.card.head", "The box has found oak.", "bicycle", "redhen.toml, line 3: &lt;b&gt;this&lt;/b&gt;: wrong type of value", "Create a circle", "@again")
+	res.WantHTML("@first-run.card.head", "The box has found oak.", "bicycle", "redhen.toml, line 3: &lt;b&gt;this&lt;/b&gt;: wrong type of value", "Create a circle", "@again")
 	b.Get("/claim").WantHTML(`value="Hens"`, `value="Mill Lane"`, `value="ada"`)
 	b.Get("/p").WantHTML(`value="Mill Lane"`, `value="mill"`)
 	c.state = firstboot.State{}
-	b.Get("/").WantHTML("@hello.head").WantNo("refresh")
+	b.Get("/").WantHTML("@first-run.head").WantNo("refresh")
 	for _, path := range []string{"/reset", "/receive"} {
 		b.Get(path).WantNo("@field.code", "@receive.code")
 	}
@@ -68,8 +68,8 @@ func TestSetupPage_ShowsSDCardProgress(t *testing.T) {
 func TestPendingGift_CannotBeClaimedByAccident(t *testing.T) {
 	w, c := newEnvWithSDCard(t, firstboot.State{Stage: firstboot.StageAwaitingApproval, IsGift: true, HasClaimCode: true, VerificationWords: []pair.VerificationWord{{Emoji: "x", Text: "bicycle"}}})
 	b := w.newBrowser()
-	p := b.Get("/").WantHTML("@hello.gift.head", "@hello.gift.yes", "bicycle", "@hello.gift.code.text", "@again")
-	p.WantNo("@hello.found", "@hello.join", `href="/claim"`)
+	p := b.Get("/").WantHTML("@first-run.gift.head", "@first-run.gift.yes", "bicycle", "@first-run.gift.code.text", "@again")
+	p.WantNo("@first-run.found", "@first-run.join", `href="/claim"`)
 	form := []string{"circle", "Hens", "house", "Mill Lane", "person", "Gil", "login", "gil", "password", testPassword, "code", "ABCD-2345"}
 	for _, try := range []func(){func() { b.Get("/claim") }, func() { b.PostForm("/claim", form...) }} {
 		if try(); b.Path != "/" || w.IsClaimed() {
@@ -127,7 +127,7 @@ func TestReceiveGift_RequiresCode(t *testing.T) {
 	}
 	b.PostForm("/receive", "code", "ABCD-2345", "person", "Gil", "login", "gil", "password", "short").WantHTML("easy to guess")
 	res = b.PostForm("/receive", "code", "ABCD-2345", "person", "Zoe", "login", "zoe", "password", "not hers at all")
-	res.WantHTML("@said.join.login-there|name=zoe")
+	res.WantHTML("@refusal.join.login-there|name=zoe")
 	res = b.PostForm("/receive", "code", "ABCD-2345", "person", "Gil Smith", "login", "gil", "password", testPassword)
 	if res.StatusCode != http.StatusOK || !c.giftReceived || w.IsUnclaimedGift() {
 		t.Fatalf("%d: %s", res.StatusCode, res.Body)

@@ -74,7 +74,7 @@ func TestForm_RemembersPasswordAsToken(t *testing.T) {
 	res.WantHTML("@typed")
 	other := w.newBrowser()
 	other.FormRemoteAddr = "192.168.1.77:4711"
-	other.PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Eve", "typed-password", m[2]).WantHTML("@need.password")
+	other.PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Eve", "typed-password", m[2]).WantHTML("@required.password")
 	res = b.PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "login", "ada", "password", "", "typed-password", m[2])
 	res.WantHTML("Your username is “ada”")
 	w.newLoggedInBrowser("ada")
@@ -116,9 +116,9 @@ func TestLogin_ExplainsNotSecureWarning(t *testing.T) {
 	w := newTestEnv(t)
 	w.createCircle()
 	b := w.newBrowser()
-	b.Get("/login").WantHTML("@clear.head", "@clear.none")
+	b.Get("/login").WantHTML("@not-secure.head", "@not-secure.none")
 	w.publicDomain.settings = &domain.Settings{Domain: "hens.example"}
 	b.Get("/login").WantHTML(`href="https://hens.example/"`)
 	b.Host = "localhost"
-	b.Get("/login").WantNo("@clear.head")
+	b.Get("/login").WantNo("@not-secure.head")
 }

@@ -72,7 +72,7 @@ func TestFreeDomain_RegistersWithCaptcha(t *testing.T) {
 		t.Errorf("misread letters: %d", res.StatusCode)
 	}
 	res = b.PostForm("/circle/name/free", "domain", "hens", "email", "anna@example.org", "picture", pic, "letters", "12H45", "password", "wrong horse")
-	if pagetest.Want(t, res.Body, "@visit.password.wrong"); w.freeDomain.pendingRequest != nil {
+	if pagetest.Want(t, res.Body, "@guest.password.wrong"); w.freeDomain.pendingRequest != nil {
 		t.Error("wished without the password")
 	}
 	res = b.PostForm("/circle/name/free", "domain", "hens", "email", "anna@example.org", "picture", pic, "letters", "12H45", "password", testPassword)

@@ -27,7 +27,7 @@ import (
 func TestGift_CreatesPrivateSettingsAndCard(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	p := b.PostForm("/invite/gift", "invitee", "", "house", "Quay Cottage")
-	if pagetest.Want(t, p.Body, "@need.invitee"); p.StatusCode != http.StatusUnprocessableEntity {
+	if pagetest.Want(t, p.Body, "@required.invitee"); p.StatusCode != http.StatusUnprocessableEntity {
 		t.Errorf("%d", p.StatusCode)
 	}
 	b.PostForm("/invite/gift", "invitee", "Dora", "house", "Oak Street").WantHTML("@error.name-taken")
@@ -37,7 +37,7 @@ func TestGift_CreatesPrivateSettingsAndCard(t *testing.T) {
 		t.Error("a ticket was made for a gift that was not")
 	}
 	p = b.PostForm("/invite/gift", "invitee", "Dora Finch", "house", "Quay Cottage", "wifi", "Quay", "wifi-password", "a long password", "country", "gb")
-	p.WantHTML("Box for Quay Cottage", "@present.plug.yes", "@present.revoke")
+	p.WantHTML("Box for Quay Cottage", "@gift-setup.plug.yes", "@gift-setup.revoke")
 	at := b.Path
 	get := func(b *testBrowser, path string) pagetest.Response { return b.Fetch(path) }
 	res := get(b, at+"/redhen.toml")
@@ -177,7 +177,7 @@ func TestWaitingGift_ExplainsWait(t *testing.T) {
 	}
 	stopped, cancel := context.WithCancel(t.Context())
 	cancel() // Run makes one attempt
-	for snag, want := range map[string]string{"": "block each other", "snag.cable": "No network cable"} {
+	for snag, want := range map[string]string{"": "block each other", "network-problem.cable": "No network cable"} {
 		setup := firstboot.Open(firstboot.Config{
 			ImportedSettingsStore: store, CircleOperations: silentGiver{}, CircleChanged: func() <-chan struct{} { return nil },
 			NetworkProblem: func() firstboot.NetworkProblem { return firstboot.NetworkProblem{MessageKey: snag} },
@@ -267,10 +267,10 @@ func TestGift_BoxWritesSDCard(t *testing.T) {
 	b := w.newLoggedInBrowser("ada")
 	res := b.PostForm("/invite/gift", "invitee", "Dora", "house", "Quay Cottage")
 	at := b.Path
-	res.WantHTML("@bake.text", "SD32G, 29.7 GiB contains data from a box")
+	res.WantHTML("@write-card.text", "SD32G, 29.7 GiB contains data from a box")
 	res.WantNo("/dev/sda")
-	b.PostForm(at+"/bake", "onto", "/dev/sdb").WantHTML("@bake.say-so")
-	b.PostForm(at+"/bake", "onto", "/dev/sda", "gone", "yes").WantHTML("@bake.no-card")
+	b.PostForm(at+"/bake", "onto", "/dev/sdb").WantHTML("@write-card.say-so")
+	b.PostForm(at+"/bake", "onto", "/dev/sda", "gone", "yes").WantHTML("@write-card.no-card")
 	ben := w.newLoggedInBrowser("ben")
 	assertNeedsPassword(t, b, at+"/bake", "password", "onto", "/dev/sdb", "gone", "yes")
 	ben.PostForm(at+"/bake", "onto", "/dev/sdb", "gone", "yes", "password", testPassword).WantHTML("@box.not-yours")
@@ -278,9 +278,9 @@ func TestGift_BoxWritesSDCard(t *testing.T) {
 	if got := <-o.startedWrites; got != "/dev/sdb for Quay Cottage" {
 		t.Errorf("bakes %s", got)
 	}
-	b.PostForm(at+"/bake", "onto", "/dev/sdb", "gone", "yes", "password", testPassword).WantHTML("@bake.busy")
+	b.PostForm(at+"/bake", "onto", "/dev/sdb", "gone", "yes", "password", testPassword).WantHTML("@write-card.busy")
 	o.writeResults <- fmt.Errorf("verify: %w", onto.ErrReadBackMismatch)
-	b.waitForText(at, "@bake.differs")
+	b.waitForText(at, "@write-card.differs")
 	b.PostForm(at+"/bake", "onto", "/dev/sdb", "gone", "yes", "password", testPassword)
 	<-o.startedWrites
 	o.writeResults <- nil

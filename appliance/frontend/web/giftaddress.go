@@ -40,7 +40,7 @@ func (q *request) handleSetGiverAddress(f *page.Form) error {
 	if err := q.cfg.GiverLink.SetTypedAddr(st.InviterID, f.Get("giver-address")); err != nil {
 		return q.RenderFormError(f, err, q.renderSetupWithForm)
 	}
-	return q.Render("message", page.Page{Title: q.Translate("hello.title"), Body: page.Message{
-		Title: q.Translate("hello.gift.address.saved"), Text: q.Translate("hello.gift.address.tries"), Link: "/", LinkText: q.Translate("arrive.button"),
+	return q.Render("message", page.Page{Title: q.Translate("first-run.title"), Body: page.Message{
+		Title: q.Translate("first-run.gift.address.saved"), Text: q.Translate("first-run.gift.address.tries"), Link: "/", LinkText: q.Translate("arrive.button"),
 	}})
 }

@@ -39,10 +39,10 @@ func TestHandover_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	}
 	b = w.newLoggedInBrowser("ada")
 	b.Get("/").WantHTML(old)
-	w.newLoggedInBrowser("cleo").Get("/circle/gone?box=Otto").WantHTML("@signs.old")
+	w.newLoggedInBrowser("cleo").Get("/circle/gone?box=Otto").WantHTML("@signatures.old")
 
 	markUpdated(2)
-	b.Get("/").WantHTML("@torch.next.unknown")
+	b.Get("/").WantHTML("@handover.next.unknown")
 	if err := w.ResetPassword(t.Context(), "ada", testPassword); err != nil {
 		t.Fatal(err)
 	}

@@ -43,7 +43,7 @@ func TestHome_SummarizesHousesInOneLine(t *testing.T) {
 	res := b.Get("/")
 	pagetest.Want(t, pagetest.Between(res.Body, `class="calmline`, "</section>"), `href="/circle"`, "Backed up in ")
 	res.WantHTML("Hill Farm has been offline since")
-	res.WantNo(`class="houses"`, "@diary.box-admitted", `class="fault`, `class="note call"`)
+	res.WantNo(`class="houses"`, "@eventlog.box-admitted", `class="fault`, `class="note call"`)
 	pagetest.Want(t, b.firstLiveEvent("/live/circle"), `class="house away"`, "Ben Carter", "Offline since")
 }
 
@@ -156,12 +156,12 @@ func TestEmergencyCard_ListsAddressesAndContacts(t *testing.T) {
 	for _, path := range []string{"/me", "/circle/manage"} {
 		b.Get(path).WantHTML(`href="/me/card"`)
 	}
-	b.Get("/me/card").WantHTML("@fridge.alone").WantNo("@fridge.locked", "@fridge.leave.text", "@fridge.head", `class="qr"`)
+	b.Get("/me/card").WantHTML("@emergency-card.alone").WantNo("@emergency-card.locked", "@emergency-card.leave.text", "@emergency-card.head", `class="qr"`)
 
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben <Carter>")
 	w.publicDomain.settings = &domain.Settings{Domain: "hens.example.org"}
-	res := b.Get("/me/card").WantHTML("<strong>ada</strong>", "@fridge.near", "redhen.local", "<strong>hens.example.org</strong>", `class="qr"`,
-		"Oak Street", "Ben &lt;Carter&gt;", "my box", "@fridge.call.keeper", "@fridge.enter.phone.first").WantNo(testPassword, "@fridge.visit", "@fridge.alone", "mill-lane")
+	res := b.Get("/me/card").WantHTML("<strong>ada</strong>", "@emergency-card.near", "redhen.local", "<strong>hens.example.org</strong>", `class="qr"`,
+		"Oak Street", "Ben &lt;Carter&gt;", "my box", "@emergency-card.call.keeper", "@emergency-card.enter.phone.first").WantNo(testPassword, "@emergency-card.visit", "@emergency-card.alone", "mill-lane")
 	if n := strings.Count(res.Body, `class="number"`); n != 1 {
 		t.Errorf("%d lines for phone numbers", n)
 	}

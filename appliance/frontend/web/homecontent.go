@@ -115,10 +115,10 @@ func (q *request) unavailableContent(reason error) homeContent {
 		return homeContent{UnavailableText: q.Translate("home.coming")}
 	}
 	if errors.Is(reason, space.ErrSpaceOnOtherSideOfSplit) {
-		return homeContent{UnavailableText: q.Translate("behind.home")}
+		return homeContent{UnavailableText: q.Translate("left-behind.home")}
 	}
 	if errors.Is(reason, space.ErrSpaceLost) {
-		return homeContent{UnavailableText: q.Translate("going.home"), IsSpaceLost: true}
+		return homeContent{UnavailableText: q.Translate("eviction.home"), IsSpaceLost: true}
 	}
 	return homeContent{UnavailableText: q.Translate("home.away")}
 }

@@ -49,7 +49,7 @@ func (q *request) renderInherit(f *page.Form) error {
 	if body.Previews = r.PreviewOfflineHouses(q.Translator); len(body.Previews) == 0 { // the lost boxes are in this house
 		body.Previews = []status.RemovalPreview{{DataLossText: r.DescribeWritesAtRiskInTakeover(q.Translator)}}
 	}
-	return q.Render("survivor", page.Page{Title: q.Translate("survivor.title"), Form: f, Body: body})
+	return q.Render("survivor", page.Page{Title: q.Translate("last-box.title"), Form: f, Body: body})
 }
 
 // handleInherit continues the circle with only this box. The user proves physical access with the
@@ -67,7 +67,7 @@ func (q *request) handleInherit(f *page.Form) error {
 		return q.renderInherit(f)
 	}
 	if err := q.cfg.SetupCodeGuard.Check(q.R.Context(), f.Get(proofField)); errors.Is(err, page.ErrWrongClaimCode) && body.HasCardPassword {
-		f.AddError(proofField, "survivor.wrong")
+		f.AddError(proofField, "last-box.wrong")
 		return q.renderInherit(f)
 	} else if err != nil {
 		return q.RenderFormError(f, err, q.renderInherit, proofField)
@@ -81,7 +81,7 @@ func (q *request) handleInherit(f *page.Form) error {
 		q.Redirect("/login")
 		return nil
 	}
-	q.RedirectFlash("/circle", page.Flash{Text: q.Translate("survivor.done"), Details: []string{q.Translate("takeover.next")}})
+	q.RedirectFlash("/circle", page.Flash{Text: q.Translate("last-box.done"), Details: []string{q.Translate("takeover.next")}})
 	return nil
 }
 
@@ -94,7 +94,7 @@ func (q *request) parseInheritForm(f *page.Form, body inheritBody) (proofField, 
 	}
 	f.Require(proofField)
 	if f.Get("lost") == "" {
-		f.Error = q.Translate("survivor.confirm")
+		f.Error = q.Translate("last-box.confirm")
 	}
 	switch {
 	case f.Get("login") != "":

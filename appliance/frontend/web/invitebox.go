@@ -162,7 +162,7 @@ func (q *request) addInviteMessage(s *ticketView) error {
 	}
 	b := q.LocalBoxNames()
 	s.Link = t.LinkWithSender(ticket.Sender{PersonName: account.FullName(acc), Circle: b.Circle, House: b.House})
-	s.InviteMessage = q.Translate("ticket.message", "name", account.FullName(acc), "circle", b.Circle, "image", s.RequiredImageText, "link", s.Link)
+	s.InviteMessage = q.Translate("box-invitation.message", "name", account.FullName(acc), "circle", b.Circle, "image", s.RequiredImageText, "link", s.Link)
 	s.InviteMessage = strings.Join(strings.Fields(s.InviteMessage), " ") // remove the double space that remains if RequiredImageText is empty
 	return nil
 }

@@ -46,7 +46,7 @@ func (q *request) newLinkHandout(name, path, messageKey string, ttl time.Duratio
 	h.MessageText = q.Translate(messageKey, "name", name, "circle", q.LocalBoxNames().Circle, "at", h.ValidUntil)
 	if publicBase == "" {
 		h.IsLANOnly = true
-		h.MessageText += " " + q.Translate("door.only")
+		h.MessageText += " " + q.Translate("login-address.only")
 		h.MessageTextAreaRows += 2
 	}
 	for _, d := range q.reachableURLs(path) {

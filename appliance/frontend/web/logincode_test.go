@@ -70,12 +70,12 @@ func TestLinkHandout_ListsOnlyReachableURLs(t *testing.T) {
 	b.Host = "localhost:8080"
 	b.PostForm("/login", "login", "ada", "password", testPassword)
 	res := b.PostForm("/me/another")
-	if pagetest.Want(t, res.Body, "@handout.here.both|house=Mill Lane", "@door.only", "On the Wi-Fi at Mill Lane:\nhttp://mabel.local:8080/enter/"); pagetest.Contains(res.Body, "@door.world") || strings.Contains(res.Body, "http://localhost") {
+	if pagetest.Want(t, res.Body, "@handout.here.both|house=Mill Lane", "@login-address.only", "On the Wi-Fi at Mill Lane:\nhttp://mabel.local:8080/enter/"); pagetest.Contains(res.Body, "@login-address.world") || strings.Contains(res.Body, "http://localhost") {
 		t.Errorf("addresses that nobody else can open: %s", pagetest.Between(res.Body, "<textarea", "</textarea>"))
 	}
 	w.publicDomain.settings = &domain.Settings{Domain: "hens.dedyn.io"}
 	res = b.PostForm("/me/another")
-	if pagetest.Want(t, res.Body, "From anywhere:\nhttps://hens.dedyn.io/enter/"); pagetest.Contains(res.Body, "@door.only") {
+	if pagetest.Want(t, res.Body, "From anywhere:\nhttps://hens.dedyn.io/enter/"); pagetest.Contains(res.Body, "@login-address.only") {
 		t.Error("an address for everywhere opens on one Wi-Fi only")
 	}
 }
@@ -148,7 +148,7 @@ func TestPasswordReset_WithKeeperLink(t *testing.T) {
 	p.WantNo("Ada", "Ben Carter", "Oak Street") // the page is public
 	b.Get("/circle/people/ben").WantHTML(`href="/circle/help?who=ben"`)
 	b.Get("/circle/people/ada").WantNo("who=ada")
-	b.PostForm("/circle/help", "who", "ben", "password", "not hers at all").WantHTML("@visit.password.wrong")
+	b.PostForm("/circle/help", "who", "ben", "password", "not hers at all").WantHTML("@guest.password.wrong")
 	p = b.PostForm("/circle/help", "who", "ben", "password", testPassword).WantHTML("@help.link.text|name=Ben Carter")
 	path := extractLinkPath(t, p.Body, "/reset/")
 	friend := w.atBox(2).newBrowser()
@@ -156,7 +156,7 @@ func TestPasswordReset_WithKeeperLink(t *testing.T) {
 	friend.Get(path).WantHTML("@reset.text|login=ben", "Another keeper still can.")
 	friend.PostForm(path, "password", "short").WantHTML("easy to guess")
 	p = friend.PostForm(path, "password", "a new one for ben").WantHTML("Password changed for “ben”.")
-	friend.Get("/circle/log").WantHTML("@diary.password-reset.helped|by=Ada Brown|name=Ben Carter")
+	friend.Get("/circle/log").WantHTML("@eventlog.password-reset.helped|by=Ada Brown|name=Ben Carter")
 	p.WantNo("@forgot.self.text")
 	if code := w.newBrowser().PostForm(path, "password", "one more for ben").StatusCode; code != 410 {
 		t.Errorf("a second time: %d", code)
@@ -176,7 +176,7 @@ func TestRemoveAccount_RequiresKeeperAndConfirmation(t *testing.T) {
 	clara.PostForm(extractLinkPath(t, p.Body, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
 	b.Get("/circle/help?who=clara").WantHTML(`href="/circle/end?who=clara"`)
 	b.PostForm("/circle/end", "who", "clara", "login-name", "ada", "password", testPassword).WantHTML("@end.name|login=clara")
-	b.PostForm("/circle/end", "who", "clara", "login-name", "clara", "password", "not hers at all").WantHTML("@visit.password.wrong")
+	b.PostForm("/circle/end", "who", "clara", "login-name", "clara", "password", "not hers at all").WantHTML("@guest.password.wrong")
 	clara.PostForm("/circle/end", "who", "ada", "login-name", "ada", "password", testPassword).WantHTML("Ask a keeper")
 	b.PostForm("/circle/end", "who", "clara", "login-name", "clara", "password", testPassword).WantHTML("@end.done|name=Clara")
 	clara.Fetch("/files/clara").WantStatus(303)
@@ -230,7 +230,7 @@ func TestSettings_SaveQuotaAndCopies(t *testing.T) {
 		t.Errorf("%+v, %v", settings, err)
 	}
 	b.PostForm("/me/copies", "copies", "2").WantHTML("@me.copies.done|n=2", `<option selected>2</option>`)
-	b.PostForm("/me/copies", "copies", "99").WantHTML("@need.copies")
+	b.PostForm("/me/copies", "copies", "99").WantHTML("@required.copies")
 }
 
 // TestForms_ExplainPartition checks that a form explains in plain words when the circle cannot

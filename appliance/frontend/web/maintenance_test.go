@@ -256,7 +256,7 @@ func TestDrill_RunsAndShowsProgress(t *testing.T) {
 	body := b.Get("/circle/drill").Body
 	pagetest.Want(t, body, "@drill.text", "<option>Oak Street</option>", "Fire drills on Mabel")
 	pagetest.WantNo(t, body, "<option>Mill Lane</option>")
-	b.PostForm("/circle/drill", "house", "Oak Street").WantStatus(http.StatusUnprocessableEntity).WantHTML("@need.password")
+	b.PostForm("/circle/drill", "house", "Oak Street").WantStatus(http.StatusUnprocessableEntity).WantHTML("@required.password")
 	b.PostForm("/circle/drill", "house", "Oak Street", "password", testPassword)
 	body = b.waitForText("/circle/drill", "stored in 1 house")
 	pagetest.Want(t, body, "Testing without Oak Street", "@drill.proof.one", "@again")
@@ -268,7 +268,7 @@ func TestDrill_RunsAndShowsProgress(t *testing.T) {
 	}
 	pagetest.Want(t, body, "@drill.button")
 	b.PostForm("/circle/drill", "house", "Nowhere", "password", testPassword)
-	b.waitForText("/circle/drill", "@said.no-house")
+	b.waitForText("/circle/drill", "@refusal.no-house")
 	body = b.PostForm("/circle/drill/consent", "part", "no").Body
 	pagetest.Want(t, body, "@drill.consent.no|box=Mabel", "@drill.part.begin")
 	body = b.PostForm("/circle/drill/consent", "part", "yes").Body
@@ -285,11 +285,11 @@ func TestScrub_ReportsResult(t *testing.T) {
 func TestPublicDHT_CanBeSwitchedOffAndOn(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	res := b.PostForm("/box/strangers", "may", "no")
-	if pagetest.Want(t, res.Body, "@strangers.off"); w.maintenance.publicDHTEnabled == nil || *w.maintenance.publicDHTEnabled {
+	if pagetest.Want(t, res.Body, "@public-directories.off"); w.maintenance.publicDHTEnabled == nil || *w.maintenance.publicDHTEnabled {
 		t.Error("not switched off")
 	}
 	res = b.PostForm("/box/strangers", "may", "yes")
-	if pagetest.Want(t, res.Body, "@strangers.on"); !*w.maintenance.publicDHTEnabled {
+	if pagetest.Want(t, res.Body, "@public-directories.on"); !*w.maintenance.publicDHTEnabled {
 		t.Error("not switched on")
 	}
 }
@@ -351,7 +351,7 @@ func TestUpdate_PageShowsEachStage(t *testing.T) {
 
 func TestUpdate_InstallsFromURL(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	b.PostForm("/box/update/from", "update-from", "").WantHTML("@need.update-from")
+	b.PostForm("/box/update/from", "update-from", "").WantHTML("@required.update-from")
 	res := b.PostForm("/box/update/from", "update-from", "https://example.org/nothing")
 	if pagetest.Want(t, res.Body, "@install.address", `value="https://example.org/nothing"`); res.StatusCode != http.StatusUnprocessableEntity {
 		t.Errorf("%d", res.StatusCode)
@@ -450,7 +450,7 @@ func TestRetire_BoxLeavesCircle(t *testing.T) {
 	w.maintenance.retireErr = circle.ErrUnreplicatedChanges
 	close(w.maintenance.blocker)
 	b.PostForm("/box/retire", "box-name", "Mabel", "password", testPassword)
-	b.waitForText("/box/retire", "@said.holds-alone")
+	b.waitForText("/box/retire", "@refusal.holds-alone")
 	w.maintenance.retireErr = nil
 	b.PostForm("/box/retire", "box-name", "Mabel", "password", testPassword)
 	b.waitForText("/box/retire", "@retire.done.text")
@@ -485,7 +485,7 @@ func TestFactoryReset_RetiredBoxFollowsClaimPolicy(t *testing.T) {
 // circle, and that the page says what the reset erases.
 func TestFactoryReset_OnlyBoxRequiresKeeper(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	b.Get("/box/care").WantHTML("@anew.alone")
+	b.Get("/box/care").WantHTML("@factory-reset.alone")
 	for _, c := range []struct{ name, password, want string }{
 		{"", testPassword, "Enter the box’s name."},
 		{"Olive", testPassword, "The name doesn’t match “Mabel”."},
@@ -499,7 +499,7 @@ func TestFactoryReset_OnlyBoxRequiresKeeper(t *testing.T) {
 		t.Fatal("everything is erased")
 	}
 	res := b.PostForm("/box/anew", "box-name", "Mabel", "password", testPassword)
-	if pagetest.Want(t, res.Body, "@anew.done"); w.maintenance.resetCount != 1 {
+	if pagetest.Want(t, res.Body, "@factory-reset.done"); w.maintenance.resetCount != 1 {
 		t.Errorf("%d times", w.maintenance.resetCount)
 	}
 }
@@ -512,7 +512,7 @@ func TestTakeover_RequiresHouseNameAndPassword(t *testing.T) {
 	b.Get("/circle/takeover").WantHTML("@takeover.none")
 	w.offlineBoxes[testBoxKey(2).BoxID()] = true
 	res := b.Get("/circle/takeover")
-	res.WantHTML("Oak Street has been offline since", "@brief.lost|house=Oak Street", "As the keeper of the box at Mill Lane", `name="house1"`)
+	res.WantHTML("Oak Street has been offline since", "@takeover-summary.lost|house=Oak Street", "As the keeper of the box at Mill Lane", `name="house1"`)
 	for _, c := range []struct {
 		typed, password, want string
 	}{
@@ -535,7 +535,7 @@ func TestTakeover_RequiresHouseNameAndPassword(t *testing.T) {
 		return raftnode.ErrBoxStillOnline
 	}
 	res = b.PostForm("/circle/takeover", "house1", "Oak Street", "password", testPassword)
-	res.WantHTML("@said.not-lost")
+	res.WantHTML("@refusal.not-lost")
 }
 
 func TestRejoin_CanBeApprovedOrRefused(t *testing.T) {
@@ -587,15 +587,15 @@ func TestDivergedCircle_KeeperPicksSide(t *testing.T) {
 // same network but is registered in another house, until the keeper has answered.
 func TestSameNetworkWarning_ShownUntilAnswered(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	b.Get("/box/care").WantNo("@same.title")
+	b.Get("/box/care").WantNo("@same-house.title")
 	w.nearbyBoxes = []ident.BoxID{testBoxKey(2).BoxID(), w.key.BoxID()}
-	b.Get("/circle").WantHTML("@calm.same-network|n=2", "@same.card|box=Olive", `href="/box/care"`).WantNo("@take-home.title")
+	b.Get("/circle").WantHTML("@summary.same-network|n=2", "@same-house.card|box=Olive", `href="/box/care"`).WantNo("@take-home.title")
 	w.newLoggedInBrowser("ben").Get("/circle").WantHTML("@fault.same-house.what|box=Olive|house=Oak Street|here=Mill Lane")
-	b.Get("/box/care").WantHTML("@same.title", "@same.moving", "@same.no", "@same.yes")
-	b.PostForm("/box/elsewhere", "which", "somebody else").WantHTML("@same.title")
-	b.PostForm("/box/elsewhere", "which", string(testBoxKey(2).BoxID())).WantHTML("@same.done|box=Olive")
+	b.Get("/box/care").WantHTML("@same-house.title", "@same-house.moving", "@same-house.no", "@same-house.yes")
+	b.PostForm("/box/elsewhere", "which", "somebody else").WantHTML("@same-house.title")
+	b.PostForm("/box/elsewhere", "which", string(testBoxKey(2).BoxID())).WantHTML("@same-house.done|box=Olive")
 	for _, path := range []string{"/circle", "/box/care"} {
-		b.Get(path).WantNo("@same.title", "@fault.same-house.what", "@same.text", "@same.card", "@calm.same-network")
+		b.Get(path).WantNo("@same-house.title", "@fault.same-house.what", "@same-house.text", "@same-house.card", "@summary.same-network")
 	}
 }
 

@@ -93,7 +93,7 @@ func TestPhotoImport_ImportsAndUndoesStoredTakeout(t *testing.T) {
 		result = html.UnescapeString(waitForImportPage(t, b, at, "Import undone"))
 	}
 	pagetest.Want(t, result, "deleted. You can restore them for 30 days.")
-	b.Get(at).WantNo("@bring.undone.head")
+	b.Get(at).WantNo("@import.undone.head")
 }
 
 func TestPhotoImport_UploadsZipAndCollapsesOldResult(t *testing.T) {
@@ -129,7 +129,7 @@ func TestPhotoImport_DiskIsKeeperOnlyUnlessLent(t *testing.T) {
 	friend := w.newLoggedInBrowser("ben")
 	waitForImportPage(t, keeper, at, "HOLIDAY", "can’t read APFS disks")
 	friend.PostForm(at+"/lend", "disk", "s", "to", string(ben.ID))
-	friend.PostForm(at+"/look", "disk", "s").WantHTML("@bring.disk.gone").WantNo("HOLIDAY")
+	friend.PostForm(at+"/look", "disk", "s").WantHTML("@import.disk.gone").WantNo("HOLIDAY")
 	keeper.PostForm(at+"/lend", "disk", "s", "to", string(ben.ID))
 	friend.PostForm(at+"/look", "disk", "s")
 	page := waitForImportPage(t, friend, at, "1 photo from 2026", "DCIM/<i>.jpg: The file is empty.")
@@ -138,7 +138,7 @@ func TestPhotoImport_DiskIsKeeperOnlyUnlessLent(t *testing.T) {
 		t.Errorf("another's import answers %d, or a name is markup", code)
 	}
 	keeper.PostForm(at+"/lend", "disk", "s")
-	friend.PostForm(at+"/yes", "id", id).WantHTML("@bring.disk.gone")
+	friend.PostForm(at+"/yes", "id", id).WantHTML("@import.disk.gone")
 	keeper.PostForm(at+"/lend", "disk", "s", "to", string(ben.ID))
 	friend.PostForm(at+"/yes", "id", id)
 	waitForImportPage(t, friend, at, "Import complete. Some files couldn’t be read.", "You can unplug the disk.", "Some items couldn’t be imported")
@@ -160,7 +160,7 @@ func TestPhotoImport_IncompleteTakeoutWarnsAndKeepsZips(t *testing.T) {
 	add(part+"002.zip", photo, importertest.FakeJPEG(1, 100, time.Time{}), "Part 001 of the export is missing.", "1 item has no capture date")
 	page := waitForImportPage(t, b, at, "but some items are missing", "Part 001", "doesn’t have a second house for backups yet")
 	b.PostForm(at + "/zips")
-	if _, err := files.Stat(t.Context(), part+"002.zip"); err != nil || strings.Contains(page, "/zips") || pagetest.Contains(page, "@bring.step.second") {
+	if _, err := files.Stat(t.Context(), part+"002.zip"); err != nil || strings.Contains(page, "/zips") || pagetest.Contains(page, "@import.step.second") {
 		t.Fatalf("the zip: %v; the page:\n%s", err, pagetest.Between(page, "<main", "</main>"))
 	}
 	add(part+"001.zip", photo+".json", importertest.TakeoutSidecar("a.jpg", time.Date(2014, 7, 1, 12, 0, 0, 0, time.UTC)), "will be added to 1 existing item")

@@ -99,7 +99,7 @@ func TestPublicDomain_SetChangeAndRemove(t *testing.T) {
 		t.Errorf("%+v", *w.publicDomain.settings)
 	}
 	res = b.PostForm("/circle/name/forget", "password", "wrong horse")
-	if pagetest.Want(t, res.Body, "@visit.password.wrong"); w.publicDomain.settings == nil {
+	if pagetest.Want(t, res.Body, "@guest.password.wrong"); w.publicDomain.settings == nil {
 		t.Error("forgotten without the password")
 	}
 	res = b.PostForm("/circle/name/forget", "password", testPassword)

@@ -13,8 +13,8 @@ func (q *request) unconfirmedQuotaCards(r status.Report) (list []page.ActionCard
 	}
 	for _, b := range q.Circle.Roster().ActiveBoxes() {
 		if box := r.BoxByID(b.ID); b.KeeperID == q.UserSession.Account && box.QuotaUnconfirmed {
-			list = append(list, page.ActionCard{Key: "room " + string(b.ID), ButtonPath: "/box", ButtonLabel: q.Translate("deed.room.button"),
-				Heading: q.Translate("deed.room", "box", b.Name), Text: r.DescribeBoxQuota(q.Translator, b.ID)})
+			list = append(list, page.ActionCard{Key: "room " + string(b.ID), ButtonPath: "/box", ButtonLabel: q.Translate("action-card.room.button"),
+				Heading: q.Translate("action-card.room", "box", b.Name), Text: r.DescribeBoxQuota(q.Translator, b.ID)})
 		}
 	}
 	return list

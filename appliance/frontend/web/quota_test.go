@@ -46,7 +46,7 @@ func TestBoxSettings_WarnAboutLastCopy(t *testing.T) {
 func TestQuota_StoredButUnconfirmedAtLevelOne(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	b.PostForm("/box", "hold", "ben", "given", "2", "confirm", "yes")
-	b.PostForm("/box/room").WantHTML("@room.waits.some")
+	b.PostForm("/box/room").WantHTML("@quota.waits.some")
 	if settings, err := w.BoxSettings(); err != nil || settings.CircleQuota != 2e9 || settings.IsQuotaConfirmed {
 		t.Errorf("%+v, %v", settings, err)
 	}

@@ -191,7 +191,7 @@ func TestFormerName_ListsAppsAndEndsWithPassword(t *testing.T) {
 	w.newLoggedInBrowser("ben").Get("/").WantHTML("Still using old.example.org:8443: &lt;Laptop&gt;")
 	b.Get("/").WantNo("Laptop")
 	b.Get("/circle/name").WantHTML("Still used by &lt;Laptop&gt; (ben)")
-	b.PostForm("/circle/name/former/end", "name", "old.example.org:8443", "password", "wrong horse").WantHTML("@visit.password.wrong", "will be logged out", "&lt;Laptop&gt;")
+	b.PostForm("/circle/name/former/end", "name", "old.example.org:8443", "password", "wrong horse").WantHTML("@guest.password.wrong", "will be logged out", "&lt;Laptop&gt;")
 	res := b.PostForm("/circle/name/former/end", "name", "old.example.org:8443", "password", testPassword).WantHTML("@remote.removed|name=old.example.org:8443")
 	res.WantNo("@remote.former")
 }

@@ -49,7 +49,7 @@ func TestReplaceBox_FriendsConfirmAndOwnerSeesProgress(t *testing.T) {
 	res = ada.Get(gone).WantHTML("@gone.replaced|box=Hetty", `<input type="hidden" name="confirm" value="Hill Farm">`, `name="replacement" value="Hetty"`)
 	res.WantNo("@gone.fate")
 	res = ada.PostForm("/circle/gone", "box", string(old.ID), "confirm", "Hill Farm", "replacement", "Hetty", "password", "wrong")
-	res.WantHTML("@visit.password.wrong", "@gone.replaced|box=Hetty")
+	res.WantHTML("@guest.password.wrong", "@gone.replaced|box=Hetty")
 	res = ada.PostForm("/circle/gone", "box", string(old.ID), "confirm", "Hill Farm", "replacement", "Hetty", "password", testPassword).WantHTML("@replace.count|done=1|all=2")
 	pagetest.Want(t, cleo.firstLiveEvent("/live/circle/new"), "1 of 2 confirmed.", "@replace.waiting|names=Ben Carter", "Hetty has joined")
 
@@ -69,7 +69,7 @@ func TestReplaceBoxForm_KeepsInvitationAndExplainsErrors(t *testing.T) {
 	w := newTestEnv(t)
 	go w.server.Run(t.Context())
 	b, link := w.newBrowser(), newTestTicket(t, w).Link()
-	b.Get("/").WantHTML(`href="/p/replace"`, "@hello.replace")
+	b.Get("/").WantHTML(`href="/p/replace"`, "@first-run.replace")
 	b.PostForm("/p/replace", "ticket", link).WantHTML("@new.title", link, "@join.there").WantNo("@replace.ask", `name="person"`)
 	fields := []string{"replace", "yes", "ticket", link, "house", "Oak Street", "password", "weak"}
 	b.PostForm("/join", fields...).WantHTML("@replace.login.need", "@new.title")

@@ -114,7 +114,7 @@ func (q *request) handleLogin() error {
 	}
 	if !f.Require("login", "password") {
 		if f.Get("login") == "" {
-			f.AddError("login", "need.who") // replace the default error, which asks the user to choose a login name and is wrong on the login page
+			f.AddError("login", "required.who") // replace the default error, which asks the user to choose a login name and is wrong on the login page
 		}
 		return q.renderLogin(f)
 	}

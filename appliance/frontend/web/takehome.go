@@ -72,8 +72,8 @@ func (q *request) sharedNetworkCards(r status.Report) (list []page.ActionCard) {
 		house, _ := q.cfg.Circle.Roster().House(b.HouseID)
 		list = append(list, page.ActionCard{
 			Key:               "same network " + string(b.ID),
-			Heading:           q.Translate("same.card", "box", b.Name),
-			Text:              q.Translate("same.card.text", "house", house.Name),
+			Heading:           q.Translate("same-house.card", "box", b.Name),
+			Text:              q.Translate("same-house.card.text", "house", house.Name),
 			ButtonPath:        "/box/care",
 			ButtonLabel:       q.Translate("home.waiting.link"),
 			ReplacedFaultCode: status.CodeBoxesSeemInSameHouse,

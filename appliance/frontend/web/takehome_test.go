@@ -49,15 +49,15 @@ func TestPairing_OnOneNetworkEndsWithTakingTheBoxHome(t *testing.T) {
 	if want := []string{"Old", "<b>Mill/correct horse"}; !slices.Equal(radio.knownNetworks, want) {
 		t.Errorf("the box knows %q, want %q", radio.knownNetworks, want)
 	}
-	b.Get("/").WantHTML("@calm.same-network|n=2", `href="`+takeHomePath+`"`)
+	b.Get("/").WantHTML("@summary.same-network|n=2", `href="`+takeHomePath+`"`)
 
 	w.nearbyBoxes = nil // the box has moved
-	b.Get(takeHomePath).WantHTML("@calm.safe|n=2").WantNo("@take-home.title", "@calm.same-network")
+	b.Get(takeHomePath).WantHTML("@summary.safe|n=2").WantNo("@take-home.title", "@summary.same-network")
 }
 
 func TestPairing_AtHomeEndsWithLeavingTheBoxOn(t *testing.T) {
 	w := newTestEnv(t)
 	b := w.browserAtSharedName()
 	greeting := joinAdasCircle(t, w, b).WantHTML("@joining.done.text").WantNo("@take-home.title")
-	b.Get(extractAutoLoginLink(t, greeting.Body)).WantHTML("@calm.safe|n=2").WantNo("@take-home.title")
+	b.Get(extractAutoLoginLink(t, greeting.Body)).WantHTML("@summary.safe|n=2").WantNo("@take-home.title")
 }

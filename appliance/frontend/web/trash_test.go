@@ -63,7 +63,7 @@ func TestPurge_DeletesOnlyConfirmedFiles(t *testing.T) {
 	list := b.Get("/removed/ada")
 	one := "/removed/ada/" + nodeFieldPattern.FindStringSubmatch(list.Body)[1]
 	list.WantHTML(one, "/removed/ada/all")
-	all := b.Get("/removed/ada/all").WantHTML("@forgood.title.both", "“egg.jpg”", "This frees up about 6")
+	all := b.Get("/removed/ada/all").WantHTML("@delete-permanently.title.both", "“egg.jpg”", "This frees up about 6")
 	ask := b.Get(one)
 	b.PostForm(one, "password", testPassword, "seen", extractSeenToken(ask.Body)).WantHTML("” permanently deleted.", "Restore")
 	b.PostForm(one, "password", testPassword, "seen", extractSeenToken(ask.Body)).WantHTML("no longer in “Recently deleted”")
@@ -77,7 +77,7 @@ func TestPurge_DeletesOnlyConfirmedFiles(t *testing.T) {
 
 func TestPurge_NeedsPasswordUntilItemsCanBeHidden(t *testing.T) {
 	_, b := newEnvWithTrash(t)
-	b.PostForm("/removed/ada/all", "seen", extractSeenToken(b.Get("/removed/ada/all").Body)).WantText("@need.password")
+	b.PostForm("/removed/ada/all", "seen", extractSeenToken(b.Get("/removed/ada/all").Body)).WantText("@required.password")
 	b.Get("/removed/ada").WantText("hen.jpg", "egg.jpg", "@removed.unprotected")
 }
 
@@ -187,7 +187,7 @@ func TestPurge_ListsAffectedAlbumsAndLinks(t *testing.T) {
 		}
 	}
 	ask := b.Get("/removed/ada/all")
-	ask.WantHTML("@forgood.link.end|name=Summer", "@forgood.album.out|album=Garden", "@forgood.frees.albums")
+	ask.WantHTML("@delete-permanently.link.end|name=Summer", "@delete-permanently.album.out|album=Garden", "@delete-permanently.frees.albums")
 	if n := strings.Count(ask.Body, `name="also"`); n != 4 {
 		t.Errorf("%d offers, want three albums and a link", n)
 	}
@@ -214,8 +214,8 @@ func TestTrash_StaysOpenAfterRestore(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	b.Upload("/files/ada?do=upload", "files", "a.txt", "red hens")
 	b.PostForm("/files/ada/a.txt?do=remove")
-	res := b.Get("/removed/ada").Submit("@removed.undo").WantText("@did.undo|name=a.txt", "@removed.empty")
-	res.Click("@did.undo.open").WantText("red hens")
+	res := b.Get("/removed/ada").Submit("@removed.undo").WantText("@file-action.undo|name=a.txt", "@removed.empty")
+	res.Click("@file-action.undo.open").WantText("red hens")
 }
 
 func TestTrash_RemoveAndUndo(t *testing.T) {

@@ -21,16 +21,16 @@ type labeledURL struct{ Label, URL string }
 // own network.
 func (q *request) reachableURLs(path string) (list []labeledURL) {
 	if publicBase := q.domainStatus().URL; publicBase != "" {
-		list = append(list, labeledURL{q.Translate("door.world"), publicBase + path})
+		list = append(list, labeledURL{q.Translate("login-address.world"), publicBase + path})
 	}
 	here := q.LocalBoxNames().House
 	if localBase := q.LocalBaseURL(); localBase != "" {
-		list = append(list, labeledURL{q.Translate("door.house", "house", here), localBase + path})
+		list = append(list, labeledURL{q.Translate("login-address.house", "house", here), localBase + path})
 	}
 	if others := q.otherHouseNames(); len(others) > 0 {
-		key := "door.house.any"
+		key := "login-address.house.any"
 		if len(others) == 1 {
-			key = "door.house"
+			key = "login-address.house"
 		}
 		list = append(list, labeledURL{q.Translate(key, "house", others[0], "houses", q.Translator.JoinList(others)), "http://" + page.SharedLocalHostName + path})
 	}

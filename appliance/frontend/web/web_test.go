@@ -20,13 +20,13 @@ import (
 func TestClaim_CreatesCircle(t *testing.T) {
 	w := newTestEnv(t)
 	b := w.newBrowser()
-	b.Get("/").WantHTML("@hello.head")
+	b.Get("/").WantHTML("@first-run.head")
 	res := b.PostForm("/claim", "circle", "Riverside", "house", "", "person", "Ada Brown", "password", "short")
 	res.WantStatus(http.StatusUnprocessableEntity).WantNo(`value="short"`)
-	res.WantHTML("@need.house", "easy to guess", `value="Riverside"`, `aria-invalid="true"`)
+	res.WantHTML("@required.house", "easy to guess", `value="Riverside"`, `aria-invalid="true"`)
 	b.PostForm("/claim", "circle", "Riverside", "house", "Mill\x00Lane", "person", "Ada", "password", testPassword).WantHTML("@error.name")
 	res = b.PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword).WantStatus(http.StatusOK)
-	res.WantHTML("@welcome.done|login=ada.brown", "@calm.alone|all=Your files|where=here")
+	res.WantHTML("@welcome.done|login=ada.brown", "@summary.alone|all=Your files|where=here")
 	w.newBrowser().Get("/claim").WantHTML("@claimed.title")
 	w.newBrowser().PostForm("/claim", "circle", "Mine", "house", "H", "person", "Eve", "password", testPassword).WantHTML("@claimed.title")
 }
@@ -118,7 +118,7 @@ func TestCirclePage_ShowsBackupStatus(t *testing.T) {
 	w.admitBox(3, "Hill Farm", "Hilda", "cleo", "Cleo Dunn")
 	b := w.newLoggedInBrowser("ada")
 	b.Get("/circle").WantHTML("Backed up in 3 houses.", "<svg class=\"houses\"", "Ben Carter’s files")
-	b.Get("/circle/log").WantHTML("@diary.box-admitted|place=Olive at Oak Street")
+	b.Get("/circle/log").WantHTML("@eventlog.box-admitted|place=Olive at Oak Street")
 	w.offlineBoxes[testBoxKey(3).BoxID()] = true
 	res := b.Get("/circle")
 	res.WantHTML("Backed up in 2 houses.", "Hill Farm has been offline since", "Cleo Dunn, or anyone at Hill Farm", `class="house away"`, `class="fault note"`)
@@ -143,7 +143,7 @@ func TestLiveHome_StreamsServerSentEvents(t *testing.T) {
 			t.Fatalf("not an event: %q", link)
 		}
 	}
-	pagetest.Want(t, body, "@calm.alone|all=Your files|where=here")
+	pagetest.Want(t, body, "@summary.alone|all=Your files|where=here")
 	if n := w.server.renderer.OpenEventStreamCount(); n != 0 {
 		t.Errorf("%d pages still live", n)
 	}
@@ -196,7 +196,7 @@ func TestJoin_ShowsProgressAndRefusal(t *testing.T) {
 	res.WantHTML("Found Riverside, which includes Mill Lane, Oak Street. Your account was found", "@joining.wait", "🌷", "tulip", `<noscript><p class="act"><a class="button quiet" href="">Check again</a>`)
 	refuse <- &pair.RefusalError{Code: pair.CodeNameTaken}
 	w.waitForJoinEnd()
-	res = b.Get("/joining").WantHTML("@said.invite.name-taken", `value="Oak Street"`)
+	res = b.Get("/joining").WantHTML("@refusal.invite.name-taken", `value="Oak Street"`)
 	if b.Path != "/p" || strings.Contains(res.Body, testPassword) {
 		t.Errorf("at %s, or the password is shown", b.Path)
 	}
@@ -274,7 +274,7 @@ func TestJoin_CanBeCancelled(t *testing.T) {
 		case <-time.After(50 * time.Millisecond): // the attempt to join had not started when it was cancelled, so cancel it again
 		}
 	}
-	b.Get("/p").WantHTML(`value="Oak Street"`).WantNo("@trouble.title")
+	b.Get("/p").WantHTML(`value="Oak Street"`).WantNo("@problem.title")
 }
 
 func TestJoin_ReadsTicketFromPhoto(t *testing.T) {
@@ -289,7 +289,7 @@ func TestJoin_ReadsTicketFromPhoto(t *testing.T) {
 	b.Upload("/p/photo", "photo", "cat.png", "no picture at all").WantHTML("@error.no-picture")
 	other, _ := qr.Encode("http://evil.example/") // never fails: any text can be encoded
 	b.Upload("/p/photo", "photo", "other.png", string(other.PNG(6))).WantHTML("@error.no-ticket")
-	b.Upload("/p/photo", "photo").WantHTML("@need.photo")
+	b.Upload("/p/photo", "photo").WantHTML("@required.photo")
 }
 
 // TestFirstPage_FitsSizeBudget checks that the first page and everything that it loads take at most
@@ -371,7 +371,7 @@ func TestJoinPage_ShowsInviterAndPreview(t *testing.T) {
 	w.previewFunc = func() (pair.TicketPreview, error) {
 		return pair.TicketPreview{}, &pair.RefusalError{Code: pair.CodeTicketExpired}
 	}
-	b.PostForm("/p/look", "ticket", link).WantHTML("@said.invite.expired")
+	b.PostForm("/p/look", "ticket", link).WantHTML("@refusal.invite.expired")
 	b.FormRemoteAddr = "203.0.113.7:4711"
 	if res := b.PostForm("/p/look", "ticket", link); res.StatusCode != http.StatusNoContent || res.Body != "" {
 		t.Errorf("whoever may not claim the box has it ask: %d", res.StatusCode)

@@ -74,7 +74,7 @@ func TestWifi_ConfiguresUnclaimedBox(t *testing.T) {
 	res.WantHTML("@wifi.trouble.refused|name=Home", "&lt;b&gt;Café&lt;/b&gt; (no password)", "@wifi.forget|name=Old", `href="/"`)
 	res.WantNo("Office", `name="code"`)
 	b.PostForm("/wifi", "ssid", "Home", "wifi-password", "short").WantHTML("@wifi.wrong.password")
-	b.PostForm("/wifi", "wifi-password", "correct horse").WantHTML("@need.other")
+	b.PostForm("/wifi", "wifi-password", "correct horse").WantHTML("@required.other")
 	b.PostForm("/wifi", "ssid", "Home", "wifi-password", " correct horse").WantHTML("Connecting to “Home”", "@seconds|n=about 30")
 	a.onSetupHotspot = true
 	b.PostForm("/wifi", "ssid", "Home", "other", "Cellar", "wifi-password", "battery staple", "hidden", "yes").WantHTML("The box is switching to “Cellar”")

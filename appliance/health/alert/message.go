@@ -18,12 +18,12 @@ import (
 // use.
 func (a *Notifier) composeMessage(t localizedStatus, p recipient, n notification) mail.Message {
 	w, id := t.translator, sha256.New()
-	subject := w.Translate("alarm.over")
+	subject := w.Translate("alert-text.over")
 	fmt.Fprint(id, p.ID)
 	var parts []string
 	for i, al := range slices.Concat(n.newAlerts, n.reminders) {
 		if i >= len(n.newAlerts) {
-			al.Description = w.Translate("alarm.reminder", "what", al.Description)
+			al.Description = w.Translate("alert-text.reminder", "what", al.Description)
 		}
 		if i == 0 {
 			subject = al.Description
@@ -35,7 +35,7 @@ func (a *Notifier) composeMessage(t localizedStatus, p recipient, n notification
 			w.Translate("home.fault.manual")+"\n"+cmp.Or(a.cfg.PublicURL(), "http://redhen.local")+al.Code.ManualPath())
 	}
 	if len(n.resolvedAlerts) > 0 {
-		lines := []string{w.Translate("alarm.over")}
+		lines := []string{w.Translate("alert-text.over")}
 		for _, m := range n.resolvedAlerts {
 			fmt.Fprint(id, m.Key, m.SentAt)
 			lines = append(lines, a.describeSentAlert(w, m))
@@ -43,7 +43,7 @@ func (a *Notifier) composeMessage(t localizedStatus, p recipient, n notification
 		parts = append(parts, strings.Join(lines, "\n"))
 	}
 	summary := t.report.SummaryFor(w, p.Login, p.IsKeeper)
-	parts = append(parts, w.Translate("alarm.now", "text", strings.TrimSpace(summary.Text+" "+summary.Note)))
+	parts = append(parts, w.Translate("alert-text.now", "text", strings.TrimSpace(summary.Text+" "+summary.Note)))
 	return a.addSenderAndFooter(w, t.report.Circle, t.report.House, mail.Message{
 		To: p.contact.EmailAddress, Subject: subject, Text: strings.Join(parts, "\n\n"), ID: fmt.Sprintf("%x", id.Sum(nil)[:16]),
 	})
@@ -52,17 +52,17 @@ func (a *Notifier) composeMessage(t localizedStatus, p recipient, n notification
 // describeSentAlert returns a line of text that reminds the user when the alert m was sent and what
 // it said.
 func (a *Notifier) describeSentAlert(w *i18n.Translator, m sentAlert) string {
-	return w.Translate("alarm.was", "date", w.FormatDate(time.UnixMilli(m.SentAt).In(a.cfg.Now().Location())), "what", m.Description)
+	return w.Translate("alert-text.was", "date", w.FormatDate(time.UnixMilli(m.SentAt).In(a.cfg.Now().Location())), "what", m.Description)
 }
 
 // addSenderAndFooter adds the sender name and a footer to an email, along with the URL of the
 // circle's web interface. That URL is the same for all users and does not log anyone in.
 func (a *Notifier) addSenderAndFooter(w *i18n.Translator, circle, house string, msg mail.Message) mail.Message {
-	location := w.Translate("alarm.where.home")
+	location := w.Translate("alert-text.where.home")
 	if publicURL := a.cfg.PublicURL(); publicURL != "" {
-		location = w.Translate("alarm.where") + "\n" + publicURL + status.FaultsPath
+		location = w.Translate("alert-text.where") + "\n" + publicURL + status.FaultsPath
 	}
 	msg.SenderName, msg.Subject = circle, circle+": "+msg.Subject
-	msg.Text += "\n\n" + location + "\n\n-- \n" + w.Translate("alarm.foot", "circle", circle, "house", house) + "\n"
+	msg.Text += "\n\n" + location + "\n\n-- \n" + w.Translate("alert-text.foot", "circle", circle, "house", house) + "\n"
 	return msg
 }

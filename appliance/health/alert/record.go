@@ -164,7 +164,7 @@ func (a *Notifier) ResolvedNotices(user ident.AccountID, translator *i18n.Transl
 	for _, t := range []notificationRecord{shared, a.localRecordFor(user)} {
 		if m := t.LastResolved; m != nil && !t.hasAlertGroup(m.AlertGroup) && now.Sub(time.UnixMilli(m.ResolvedAt)).Abs() < resolvedNoticeDuration {
 			list = append(list, status.Notification{
-				Key: fmt.Sprint("over ", m.Key, m.SentAt), Title: translator.Translate("alarm.over"), Text: a.describeSentAlert(translator, *m), Path: status.FaultsPath, Since: time.UnixMilli(m.ResolvedAt),
+				Key: fmt.Sprint("over ", m.Key, m.SentAt), Title: translator.Translate("alert-text.over"), Text: a.describeSentAlert(translator, *m), Path: status.FaultsPath, Since: time.UnixMilli(m.ResolvedAt),
 			})
 		}
 	}

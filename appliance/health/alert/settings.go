@@ -151,7 +151,7 @@ func (a *Notifier) sendTestMailVia(ctx context.Context, user ident.AccountID, s 
 		return err
 	}
 	w := i18n.FromContext(ctx)
-	return a.cfg.SendMail(ctx, s, a.addSenderAndFooter(w, c.Name, c.LocalHouseName, mail.Message{To: to, Subject: w.Translate("alarm.trial"), Text: w.Translate("alarm.trial.text"), ID: rand.Text()}))
+	return a.cfg.SendMail(ctx, s, a.addSenderAndFooter(w, c.Name, c.LocalHouseName, mail.Message{To: to, Subject: w.Translate("alert-text.trial"), Text: w.Translate("alert-text.trial.text"), ID: rand.Text()}))
 }
 
 // allowTestMail reports whether the user is within the rate limit for test emails, and if so counts

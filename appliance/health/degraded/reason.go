@@ -119,11 +119,11 @@ func (r Reason) FullText(w *i18n.Translator) string {
 // or "do" (the advice). It uses the message that is specific to r.Code, or the generic message if
 // there is none.
 func (r Reason) translatePart(w *i18n.Translator, part string) string {
-	if key := "stuck.locked." + part + ".approval"; r.NeedsApproval && w.HasMessage(key) {
+	if key := "degraded.locked." + part + ".approval"; r.NeedsApproval && w.HasMessage(key) {
 		return w.Translate(key)
 	}
-	if specificKey := "stuck." + string(r.Code) + "." + part; w.HasMessage(specificKey) {
+	if specificKey := "degraded." + string(r.Code) + "." + part; w.HasMessage(specificKey) {
 		return w.Translate(specificKey)
 	}
-	return w.Translate("stuck." + part)
+	return w.Translate("degraded." + part)
 }

@@ -14,7 +14,7 @@ func TestReason_HasDistinctTextInEveryLanguage(t *testing.T) {
 	for _, w := range i18n.Languages() {
 		for _, code := range AllCodes() {
 			text := Reason{Code: code}.FullText(w)
-			if seen[text] || strings.Contains(text, "stuck.") {
+			if seen[text] || strings.Contains(text, "degraded.") {
 				t.Errorf("%s in %s: %q", code, w.Lang(), text)
 			}
 			seen[text] = true

@@ -99,10 +99,10 @@ func withFullNames(v circlestate.View, e circlestate.Event) circlestate.Event {
 	return e
 }
 
-// DescribeEvent translates an event using the messages "diary.CODE" and "diary.CODE.lost". It
+// DescribeEvent translates an event using the messages "eventlog.CODE" and "eventlog.CODE.lost". It
 // returns false for an event from a newer release, which has no message.
 func DescribeEvent(tr *i18n.Translator, e circlestate.Event, now time.Time) (Line, bool) {
-	key := "diary." + e.Type
+	key := "eventlog." + e.Type
 	switch a := e.Attrs; {
 	case e.Type == eventBoxLost && a["replacement"] != "":
 		key += ".replaced"
@@ -130,7 +130,7 @@ func DescribeEvent(tr *i18n.Translator, e circlestate.Event, now time.Time) (Lin
 	t := time.UnixMilli(e.Time).In(now.Location())
 	line := Line{Time: t, DayLabel: tr.FormatRelativeDay(t, now), HouseName: e.Attrs["house"], Description: i18n.Capitalize(tr.Translate(key, pairs...))}
 	if strings.HasPrefix(e.Type, "socket-") && t.Sub(parseMillisOr(e.Attrs["since"], t)) > time.Minute {
-		line.Description += " " + tr.Translate("diary.logged-late", pairs...)
+		line.Description += " " + tr.Translate("eventlog.logged-late", pairs...)
 	}
 	if lost := key + ".lost"; tr.HasMessage(lost) {
 		line.DataLossText = tr.Translate(lost, pairs...)

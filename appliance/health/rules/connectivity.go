@@ -113,8 +113,8 @@ func routerOf(obstacle addrbook.Obstacle) p2papi.RouterFacts {
 	return p2papi.RouterFacts{PortMapStatus: answers[obstacle], IsCarrierNAT: obstacle == addrbook.ObstacleCarrierNAT}
 }
 
-// translateDiagnosis builds the translated diagnosis for code from the messages "way.CODE" (the
-// reason) and "way.CODE.do" (the advice). pairs holds alternating placeholder names and values.
+// translateDiagnosis builds the translated diagnosis for code from the messages "connectivity.CODE" (the
+// reason) and "connectivity.CODE.do" (the advice). pairs holds alternating placeholder names and values.
 // There are no messages for a direct connection, so its texts are empty.
 func translateDiagnosis(tr *i18n.Translator, code status.DiagnosisCode, pairs ...any) status.ConnectivityDiagnosis {
 	translate := func(key string) string {
@@ -123,7 +123,7 @@ func translateDiagnosis(tr *i18n.Translator, code status.DiagnosisCode, pairs ..
 		}
 		return i18n.Capitalize(tr.Translate(key, pairs...))
 	}
-	return status.ConnectivityDiagnosis{Code: code, Reason: translate("way." + string(code)), SuggestedAction: translate("way." + string(code) + ".do")}
+	return status.ConnectivityDiagnosis{Code: code, Reason: translate("connectivity." + string(code)), SuggestedAction: translate("connectivity." + string(code) + ".do")}
 }
 
 // diagnoseHouse determines why the connection to the house h is direct, relayed or down. The
@@ -202,11 +202,11 @@ func buildDiscoveryStatus(f Facts) status.DiscoveryStatus {
 	}
 	switch {
 	case s.DHTInUse:
-		s.Description = f.Translator.Translate("strangers.asked")
+		s.Description = f.Translator.Translate("public-directories.asked")
 	case len(s.RentedRelays) > 0:
-		s.Description = f.Translator.Translate("strangers.relay", "at", f.RentedRelays[0].Addr)
+		s.Description = f.Translator.Translate("public-directories.relay", "at", f.RentedRelays[0].Addr)
 	case !s.DHTAllowed && !f.AnyBoxInternetReachable:
-		s.Description = f.Translator.Translate("strangers.refused")
+		s.Description = f.Translator.Translate("public-directories.refused")
 	}
 	return s
 }

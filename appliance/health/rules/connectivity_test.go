@@ -104,7 +104,7 @@ func TestConnectivity_Diagnoses(t *testing.T) {
 		}
 	}
 	for key := range i18n.English().Keys() {
-		code, ok := strings.CutPrefix(key, "way.")
+		code, ok := strings.CutPrefix(key, "connectivity.")
 		if ok && !covered[status.DiagnosisCode(strings.TrimSuffix(code, ".do"))] {
 			t.Errorf("no scene for %s", code)
 		}

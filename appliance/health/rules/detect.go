@@ -110,7 +110,7 @@ func findOfflineHouses(s *ruleContext) (list []finding) {
 				keepers = append(keepers, b.KeeperName)
 			}
 		}
-		since := s.Translator.Translate("brief.start")
+		since := s.Translator.Translate("takeover-summary.start")
 		if !h.Connection.Since.IsZero() {
 			since = s.Translator.FormatRelativeTime(h.Connection.Since, s.Now)
 		}

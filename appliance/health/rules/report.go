@@ -185,7 +185,7 @@ func evaluateFacts(f Facts) *ruleContext {
 	r.Faults = findFaults(s)
 	r.AuthorFaults = findAuthorFaults(s)
 	if r.Summary = r.OverallSummary(f.Translator, true); f.Departure != nil {
-		r.Summary = status.Summary{Safety: status.LevelCritical, Text: f.Translator.Translate("out.calm")}
+		r.Summary = status.Summary{Safety: status.LevelCritical, Text: f.Translator.Translate("left-circle.calm")}
 	}
 	r.SafetyVerdict, r.SummaryText = r.Summary.Safety.Verdict(), strings.TrimSpace(r.Summary.Text+" "+r.Summary.Note)
 	return s

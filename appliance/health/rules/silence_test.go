@@ -38,20 +38,20 @@ func TestSilence_StatusFollowsTheRepair(t *testing.T) {
 		houses int
 		note   string // message key
 	}{
-		{"restored", func(*rules.Facts) {}, status.RepairDone, 3, "calm.repair.done"},
-		{"copying", copying, status.RepairRunning, 2, "calm.repair.running"},
+		{"restored", func(*rules.Facts) {}, status.RepairDone, 3, "summary.repair.done"},
+		{"copying", copying, status.RepairRunning, 2, "summary.repair.running"},
 		{"no spare", func(f *rules.Facts) {
 			f.Circle.Spaces[1].PlacementBoxes = f.Circle.Spaces[1].PlacementBoxes[:3]
 			f.BoxStatuses[0].Shards[1].Members = f.BoxStatuses[0].Shards[1].Members[:3]
-		}, status.RepairBlocked, 2, "calm.away.ask.one"},
+		}, status.RepairBlocked, 2, "summary.away.ask.one"},
 		{"the spare is full", func(f *rules.Facts) {
 			copying(f)
 			f.BoxStatuses[2].Shards[1].HasMissingChunks, f.FreeBytesByBox = true, map[ident.BoxID]int64{healthtest.BoxID(4): 0}
-		}, status.RepairBlocked, 2, "calm.away.ask.one"},
+		}, status.RepairBlocked, 2, "summary.away.ask.one"},
 		{"the spare is in a house that has a copy", func(f *rules.Facts) {
 			f.Circle.Boxes[3].HouseID, f.Circle.Houses = healthtest.HouseID(1), f.Circle.Houses[:3]
-		}, status.RepairBlocked, 2, "calm.away.ask.one"},
-		{"not marked yet", func(f *rules.Facts) { f.Circle.Boxes[2].IsSilent = false }, status.RepairNotNeeded, 3, "calm.away.ask.one"},
+		}, status.RepairBlocked, 2, "summary.away.ask.one"},
+		{"not marked yet", func(f *rules.Facts) { f.Circle.Boxes[2].IsSilent = false }, status.RepairNotNeeded, 3, "summary.away.ask.one"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := silentHouseFacts()
@@ -60,7 +60,7 @@ func TestSilence_StatusFollowsTheRepair(t *testing.T) {
 			if got := r.Spaces[1]; got.Repair != tt.want || len(got.HousesWithCompleteCopy) != tt.houses {
 				t.Errorf("repair %q with copies at %v, want %q with %d", got.Repair, got.HousesWithCompleteCopy, tt.want, tt.houses)
 			}
-			if r.Summary.Text != tr.Translate("calm.safe", "n", tt.houses) || !strings.Contains(r.Summary.Note, tr.Translate(tt.note)) {
+			if r.Summary.Text != tr.Translate("summary.safe", "n", tt.houses) || !strings.Contains(r.Summary.Note, tr.Translate(tt.note)) {
 				t.Errorf("summary %q, want %d houses and %s", r.SummaryText, tt.houses, tt.note)
 			}
 			a := alerts[slices.IndexFunc(alerts, func(a status.Alert) bool { return a.Code == status.CodeHouseLongOffline })]
@@ -84,7 +84,7 @@ func TestSilence_ReplacementInheritsNoHistory(t *testing.T) {
 	f.BoxStatuses[0].Shards[1].Members[3] = raftnode.MemberStatus{ReplicaID: 4, Box: healthtest.BoxID(4), Online: true, HasMissingChunks: true}
 	f.Circle.RemovalPetitions = []status.Petition{{ID: healthtest.BoxID(3), HouseName: "Hill Farm", SignaturesNeeded: 1}}
 	r, tr := rules.BuildReport(f), i18n.English()
-	if want := tr.Translate("calm.safe", "n", 2) + " " + tr.Translate("calm.third"); r.SummaryText != want {
+	if want := tr.Translate("summary.safe", "n", 2) + " " + tr.Translate("summary.third"); r.SummaryText != want {
 		t.Errorf("summary %q, want %q", r.SummaryText, want)
 	}
 	if !slices.ContainsFunc(r.Faults, func(f status.Fault) bool { return f.SelfHealingText == tr.Translate("fault.gone-waits.heals.running") }) {

@@ -150,7 +150,7 @@ func (r Replication) addBacklogs(tr *i18n.Translator, c Summary) Summary {
 	}
 	// mutant: call a space safe although its waiting writes were lost with their box
 	if stranded > 0 && c.Safety != LevelCritical {
-		c.Safety, c.Text, c.Note, c.Action = LevelCritical, tr.Translate("calm.stranded", "n", stranded), "", ActionShowLostFiles
+		c.Safety, c.Text, c.Note, c.Action = LevelCritical, tr.Translate("summary.stranded", "n", stranded), "", ActionShowLostFiles
 	}
 	return c.withNote(strings.TrimSpace(c.Note + DescribeBacklogs(tr, r.Backlogs)))
 }

@@ -69,16 +69,16 @@ func (r Report) withOtherSpaces(tr *i18n.Translator, worst Summary, login string
 		if c.UnreplicatedWrites > 0 {
 			waiting := k.Replication
 			waiting.UnreplicatedWrites, waiting.Backlogs = all.UnreplicatedWrites, all.Backlogs
-			worst = worst.orWorse(waiting.summarizeShared(tr, "calm.shared"))
+			worst = worst.orWorse(waiting.summarizeShared(tr, "summary.shared"))
 		}
-		if !k.Committed.summarizeShared(tr, "calm.shared").isWorseThan(worst) {
+		if !k.Committed.summarizeShared(tr, "summary.shared").isWorseThan(worst) {
 			continue // this spares the search for the authors
 		}
 		// mutant: warn a member about a space in which they have no files
 		if authors, isKnown := k.Authors(); !isKnown {
-			worst = k.Committed.summarizeShared(tr, "calm.shared.unknown")
+			worst = k.Committed.summarizeShared(tr, "summary.shared.unknown")
 		} else if slices.Contains(authors, login) {
-			worst = k.Committed.summarizeShared(tr, "calm.shared")
+			worst = k.Committed.summarizeShared(tr, "summary.shared")
 		}
 	}
 	return worst.withStranded(tr, all).withUnattributed(tr, all)
@@ -113,11 +113,11 @@ func (s Summary) withUnattributed(tr *i18n.Translator, c Contribution) Summary {
 	isStranded := slices.ContainsFunc(c.UnattributedBacklogs, Backlog.IsStranded)
 	switch {
 	case isStranded && s.Safety == LevelCritical:
-		s.Note = strings.TrimSpace(s.Note + " " + tr.Translate("calm.shared.missing"))
+		s.Note = strings.TrimSpace(s.Note + " " + tr.Translate("summary.shared.missing"))
 	case isStranded:
-		s = Summary{Safety: LevelCritical, Text: tr.Translate("calm.shared.missing"), Action: ActionShowLostFiles}
+		s = Summary{Safety: LevelCritical, Text: tr.Translate("summary.shared.missing"), Action: ActionShowLostFiles}
 	case c.UnattributedWrites > 0 && s.Safety == LevelSafe:
-		s.Safety, s.Text = LevelUncertain, tr.Translate("calm.shared.waiting")
+		s.Safety, s.Text = LevelUncertain, tr.Translate("summary.shared.waiting")
 	}
 	return s
 }

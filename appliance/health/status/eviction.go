@@ -44,16 +44,16 @@ const MinHousesForImmediateEviction = 2
 
 // DescribeDeadline returns a translated phrase that says when the replica will be removed.
 func (e PendingEviction) DescribeDeadline(tr *i18n.Translator) string {
-	key := "going.when"
+	key := "eviction.when"
 	switch {
 	case len(e.OutdatedHouses) > 0:
-		return tr.Translate("going.when.waits", "n", len(e.OutdatedHouses), "houses", tr.JoinList(e.OutdatedHouses))
+		return tr.Translate("eviction.when.waits", "n", len(e.OutdatedHouses), "houses", tr.JoinList(e.OutdatedHouses))
 	case e.EarliestDeadline.IsZero():
-		key = "going.when.old"
+		key = "eviction.when.old"
 	case e.Expired:
-		key = "going.when.over"
+		key = "eviction.when.over"
 	case e.DaysLeft > evictionNoticeDays:
-		key = "going.when.unread"
+		key = "eviction.when.unread"
 	}
 	return tr.Translate(key, "n", e.DaysLeft, "date", tr.FormatDate(e.EarliestDeadline))
 }
@@ -82,7 +82,7 @@ func DescribeEvictions(tr *i18n.Translator, list []PendingEviction) string {
 		}
 	}
 	for _, deadline := range deadlines {
-		sentences = append(sentences, tr.Translate("going.copy", "n", len(houses[deadline]), "houses", tr.JoinList(houses[deadline]), "when", deadline))
+		sentences = append(sentences, tr.Translate("eviction.copy", "n", len(houses[deadline]), "houses", tr.JoinList(houses[deadline]), "when", deadline))
 	}
 	return strings.Join(sentences, " ")
 }
@@ -95,20 +95,20 @@ func (r Replication) evictionNote(tr *i18n.Translator) string {
 	case r.LastEviction.HouseName == "" || len(r.StayingHouses) >= MinHousesForImmediateEviction:
 		return ""
 	case r.AllEvicted:
-		return tr.Translate("calm.unwilling")
+		return tr.Translate("summary.unwilling")
 	case r.LastEviction.EarliestDeadline.IsZero() || r.LastEviction.Expired || r.LastEviction.DaysLeft > evictionNoticeDays:
-		return tr.Translate("calm.going.later", "house", tr.JoinList(r.StayingHouses))
+		return tr.Translate("summary.going.later", "house", tr.JoinList(r.StayingHouses))
 	}
-	return tr.Translate("calm.going", "house", tr.JoinList(r.StayingHouses), "date", tr.FormatDate(r.LastEviction.EarliestDeadline))
+	return tr.Translate("summary.going", "house", tr.JoinList(r.StayingHouses), "date", tr.FormatDate(r.LastEviction.EarliestDeadline))
 }
 
 // lastReplicaEvictionMessageKey returns the message key of the summary for files whose last replica is to be
 // removed.
 func (r Replication) lastReplicaEvictionMessageKey() string {
 	if r.LastEviction.DaysLeft > evictionNoticeDays {
-		return "calm.ending.later"
+		return "summary.ending.later"
 	}
-	return "calm.ending"
+	return "summary.ending"
 }
 
 // spacesWithSoleWillingHouse returns the spaces that only the given house is willing to store and
@@ -128,5 +128,5 @@ func (r Report) describeOnlyWillingHouse(tr *i18n.Translator, house string) stri
 	if len(list) == 0 {
 		return ""
 	}
-	return " " + tr.Translate("going.after", "house", house, "spaces", ListSpaceTitles(tr, list))
+	return " " + tr.Translate("eviction.after", "house", house, "spaces", ListSpaceTitles(tr, list))
 }

@@ -28,11 +28,11 @@ func (q Quotas) DescribeUsage(tr *i18n.Translator, user ident.AccountID) string 
 	case !known:
 		return ""
 	case p.LimitBytes == nil:
-		return tr.Translate("room.takes", "takes", tr.FormatBytes(p.UsedBytes))
+		return tr.Translate("quota.takes", "takes", tr.FormatBytes(p.UsedBytes))
 	case p.UsedBytes >= *p.LimitBytes:
-		return tr.Translate("room.takes.all", "takes", tr.FormatBytes(p.UsedBytes), "may", tr.FormatBytes(*p.LimitBytes))
+		return tr.Translate("quota.takes.all", "takes", tr.FormatBytes(p.UsedBytes), "may", tr.FormatBytes(*p.LimitBytes))
 	default:
-		return tr.Translate("room.takes.of", "takes", tr.FormatBytes(p.UsedBytes), "may", tr.FormatBytes(*p.LimitBytes))
+		return tr.Translate("quota.takes.of", "takes", tr.FormatBytes(p.UsedBytes), "may", tr.FormatBytes(*p.LimitBytes))
 	}
 }
 
@@ -43,9 +43,9 @@ func (q Quotas) DescribePendingUpdates(tr *i18n.Translator) string {
 	case len(q.ByUser) > 0:
 		return ""
 	case len(q.OutdatedBoxes) == 0:
-		return tr.Translate("room.waits.some")
+		return tr.Translate("quota.waits.some")
 	}
-	return tr.Translate("room.waits", "n", len(q.OutdatedBoxes), "boxes", tr.JoinList(q.OutdatedBoxes))
+	return tr.Translate("quota.waits", "n", len(q.OutdatedBoxes), "boxes", tr.JoinList(q.OutdatedBoxes))
 }
 
 // DescribeBoxQuota says how much of the space that the keeper of a box offers is in use. It returns
@@ -59,15 +59,15 @@ func (r Report) DescribeBoxQuota(tr *i18n.Translator, id ident.BoxID) string {
 	case b.QuotaBytes == 0 || !b.StatusKnown:
 		return ""
 	case b.QuotaUnconfirmed && len(r.Quotas.ByUser) == 0:
-		return translate("room.given.old") + " " + r.Quotas.DescribePendingUpdates(tr)
+		return translate("quota.given.old") + " " + r.Quotas.DescribePendingUpdates(tr)
 	case b.QuotaUnconfirmed:
-		return translate("room.given.unconfirmed")
+		return translate("quota.given.unconfirmed")
 	case b.OthersBytes == 0: // zero may also mean that the box has not finished measuring its usage
-		return translate("room.given.uncounted")
+		return translate("quota.given.uncounted")
 	case b.OthersBytes > b.QuotaBytes:
-		return translate("room.given.over")
+		return translate("quota.given.over")
 	}
-	return translate("room.given.within")
+	return translate("quota.given.within")
 }
 
 // addFullHousesNote returns the status summary c with a sentence added to its note. The sentence
@@ -76,7 +76,7 @@ func (r Replication) addFullHousesNote(tr *i18n.Translator, c Summary) Summary {
 	if len(r.FullHouses) == 0 || c.Action == ActionShowLostFiles {
 		return c
 	}
-	note := tr.Translate("calm.no-room", "n", len(r.FullHouses), "houses", tr.JoinList(r.FullHouses), "keepers", r.FullHouseKeepers)
+	note := tr.Translate("summary.no-room", "n", len(r.FullHouses), "houses", tr.JoinList(r.FullHouses), "keepers", r.FullHouseKeepers)
 	if c.Note != "" {
 		note = c.Note + " " + note
 	}

@@ -51,7 +51,7 @@ func (r Report) PreviewRemoval(tr *i18n.Translator, box ident.BoxID) (RemovalPre
 // FormerBoxPreview returns the removal preview for a box that has already left the circle.
 func FormerBoxPreview(tr *i18n.Translator, box, house string) RemovalPreview {
 	b := RemovalPreview{BoxName: box, HouseName: house, BoxAndHouseLabel: tr.FormatBoxAndHouse(box, house), SpacesSafeElsewhere: []string{}}
-	b.StatusText = i18n.Capitalize(tr.Translate("brief.former", "place", b.BoxAndHouseLabel))
+	b.StatusText = i18n.Capitalize(tr.Translate("takeover-summary.former", "place", b.BoxAndHouseLabel))
 	return b
 }
 
@@ -59,9 +59,9 @@ func FormerBoxPreview(tr *i18n.Translator, box, house string) RemovalPreview {
 // change.
 func (p RemovalPreview) ForTheft(tr *i18n.Translator) RemovalPreview {
 	if p.Reachable {
-		p.StatusText = i18n.Capitalize(tr.Translate("brief.here.stolen", "place", p.BoxAndHouseLabel))
+		p.StatusText = i18n.Capitalize(tr.Translate("takeover-summary.here.stolen", "place", p.BoxAndHouseLabel))
 	}
-	p.DataLossText = tr.Translate("brief.stolen", "house", p.HouseName) + p.riskWarning(tr)
+	p.DataLossText = tr.Translate("takeover-summary.stolen", "house", p.HouseName) + p.riskWarning(tr)
 	return p
 }
 
@@ -97,17 +97,17 @@ func (p *RemovalPreview) fillFromReport(tr *i18n.Translator, r Report) {
 			p.SpacesAtRisk = append(p.SpacesAtRisk, sp.Title)
 		}
 	}
-	since := tr.Translate("brief.start")
+	since := tr.Translate("takeover-summary.start")
 	if !p.LastSeen.IsZero() {
 		since = tr.FormatRelativeTime(p.LastSeen, r.Time)
 	}
 	p.BoxAndHouseLabel = tr.FormatBoxAndHouse(p.BoxName, p.HouseName)
-	known := tr.Translate("brief.away", "place", p.BoxAndHouseLabel, "since", since)
+	known := tr.Translate("takeover-summary.away", "place", p.BoxAndHouseLabel, "since", since)
 	if p.Reachable {
-		known = tr.Translate("brief.here", "place", p.BoxAndHouseLabel)
+		known = tr.Translate("takeover-summary.here", "place", p.BoxAndHouseLabel)
 	}
 	p.StatusText = i18n.Capitalize(known)
-	p.DataLossText = tr.Translate("brief.lost", "house", p.HouseName)
+	p.DataLossText = tr.Translate("takeover-summary.lost", "house", p.HouseName)
 	if slices.ContainsFunc(r.Spaces, func(sp Space) bool { return !sp.ReplicationKnown }) { // without a Raft leader, nothing confirms that the remaining houses have all data
 		p.DataLossText = r.DescribeWritesAtRiskInTakeover(tr)
 	}
@@ -118,10 +118,10 @@ func (p *RemovalPreview) fillFromReport(tr *i18n.Translator, r Report) {
 // character. It returns "" if there are none.
 func (p RemovalPreview) riskWarning(tr *i18n.Translator) (text string) {
 	if rest := WithoutNames(p.SpacesAtRisk, p.spacesWithNoOtherCopy); len(rest) > 0 {
-		text = " " + tr.Translate("brief.doubtful", "spaces", strings.Join(rest, ", "))
+		text = " " + tr.Translate("takeover-summary.doubtful", "spaces", strings.Join(rest, ", "))
 	}
 	if len(p.spacesWithNoOtherCopy) > 0 {
-		text += " " + tr.Translate("brief.only", "house", p.HouseName, "spaces", tr.JoinList(p.spacesWithNoOtherCopy))
+		text += " " + tr.Translate("takeover-summary.only", "house", p.HouseName, "spaces", tr.JoinList(p.spacesWithNoOtherCopy))
 	}
 	return p.strandedWarning + text + p.noWillingHouseWarning
 }
@@ -170,7 +170,7 @@ func (r Report) UpToDateUntil() (until time.Time) {
 func (r Report) DescribeWritesAtRiskInTakeover(tr *i18n.Translator) string {
 	text := r.describeMissingWrites(tr)
 	if r.HasAllBackupsOfPair() {
-		text = tr.Translate("brief.pair") + " " + text
+		text = tr.Translate("takeover-summary.pair") + " " + text
 	}
 	var incomplete []Space
 	for _, k := range r.Replication {
@@ -179,7 +179,7 @@ func (r Report) DescribeWritesAtRiskInTakeover(tr *i18n.Translator) string {
 		}
 	}
 	if len(incomplete) > 0 {
-		text = tr.Translate("brief.incomplete", "spaces", ListSpaceTitles(tr, incomplete)) + " " + text
+		text = tr.Translate("takeover-summary.incomplete", "spaces", ListSpaceTitles(tr, incomplete)) + " " + text
 	}
 	return text
 }
@@ -192,13 +192,13 @@ func (r Report) describeMissingWrites(tr *i18n.Translator) string {
 	isPair := len(r.Houses) == 2 // the local house comes first
 	switch {
 	case isPair && until.IsZero():
-		return tr.Translate("brief.pair.gap.unknown", "house", r.Houses[1].Name)
+		return tr.Translate("takeover-summary.pair.gap.unknown", "house", r.Houses[1].Name)
 	case isPair:
-		return tr.Translate("brief.pair.gap", "house", r.Houses[1].Name, "since", since)
+		return tr.Translate("takeover-summary.pair.gap", "house", r.Houses[1].Name, "since", since)
 	case until.IsZero():
-		return tr.Translate("brief.gap.unknown")
+		return tr.Translate("takeover-summary.gap.unknown")
 	}
-	return tr.Translate("brief.gap", "since", since)
+	return tr.Translate("takeover-summary.gap", "since", since)
 }
 
 // HasAllBackupsOfPair reports whether the circle has two houses, and this house is known to have

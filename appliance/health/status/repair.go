@@ -32,7 +32,7 @@ func (r Replication) repairNote(tr *i18n.Translator, s houseGroups) string {
 	case !slices.ContainsFunc(s.offline, r.isReplaced):
 		return ""
 	case r.Repair == RepairDone:
-		return " " + tr.Translate("calm.repair.done")
+		return " " + tr.Translate("summary.repair.done")
 	}
-	return " " + strings.TrimSpace(tr.Translate("calm.repair.running")+" "+r.describeSyncProgress(tr, s))
+	return " " + strings.TrimSpace(tr.Translate("summary.repair.running")+" "+r.describeSyncProgress(tr, s))
 }

@@ -60,12 +60,12 @@ func (r Report) SummaryFor(tr *i18n.Translator, login string, keeper bool) Summa
 	}
 	elsewhere := r.ContributionOf(login)
 	own.ReaderIsKeeper = keeper
-	c := own.withContribution(elsewhere).Summarize(tr, tr.Translate("calm.mine"))
+	c := own.withContribution(elsewhere).Summarize(tr, tr.Translate("summary.mine"))
 	if lost := append(r.LostFilePaths(login), elsewhere.LostPaths...); len(lost) > 0 {
 		c.Note = DescribePaths(tr, lost)
 	} else if shown := min(len(own.UnreplicatedNames), maxUnreplicatedNames); shown > 0 && !own.SingleHouse {
 		names := tr.FormatFileNames(own.UnreplicatedNames[:shown], len(own.UnreplicatedNames)-shown)
-		c.Note = strings.TrimSpace(c.Note + " " + tr.Translate("calm.unsent.names", "names", names))
+		c.Note = strings.TrimSpace(c.Note + " " + tr.Translate("summary.unsent.names", "names", names))
 	}
 	return r.withOtherSpaces(tr, c, login, elsewhere)
 }
@@ -74,7 +74,7 @@ func (r Report) SummaryFor(tr *i18n.Translator, login string, keeper bool) Summa
 // such space. It names no file, so it can be shown to somebody who sees only a part of the space.
 func (r Report) SpaceSummary(tr *i18n.Translator, name string, keeper bool) Summary {
 	if r.HasDeparted() {
-		return Summary{Safety: LevelUncertain, Text: tr.Translate("out.calm")}
+		return Summary{Safety: LevelUncertain, Text: tr.Translate("left-circle.calm")}
 	}
 	if c, ok := r.splitOffSummary(tr, name); ok {
 		return c
@@ -84,7 +84,7 @@ func (r Report) SpaceSummary(tr *i18n.Translator, name string, keeper bool) Summ
 		return r.OverallSummary(tr, keeper)
 	}
 	k.ReaderIsKeeper = keeper
-	return k.Summarize(tr, tr.Translate("calm.these"))
+	return k.Summarize(tr, tr.Translate("summary.these"))
 }
 
 func (r Report) replicationOf(name string) (SpaceReplication, bool) {
@@ -114,7 +114,7 @@ func (r Report) IsFileLost(name string, node [16]byte) bool {
 // OverallSummary returns the status summary of all users' files, which is the summary of the least
 // safe space.
 func (r Report) OverallSummary(tr *i18n.Translator, keeper bool) Summary {
-	subject, worst, worstIndex := tr.Translate("calm.everything"), Summary{}, -1
+	subject, worst, worstIndex := tr.Translate("summary.everything"), Summary{}, -1
 	lost, unreplicated := 0, 0
 	var backlogs []Backlog
 	for _, k := range r.Replication {
@@ -145,7 +145,7 @@ func (r Report) OverallSummary(tr *i18n.Translator, keeper bool) Summary {
 		}
 	}
 	if worst.Safety != LevelSafe && len(owners) < len(lines) {
-		worst.Text = r.Replication[worstIndex].Summarize(tr, tr.Translate("calm.of", "names", abbreviatedList(tr, owners, "person"))).Text
+		worst.Text = r.Replication[worstIndex].Summarize(tr, tr.Translate("summary.of", "names", abbreviatedList(tr, owners, "person"))).Text
 	}
 	return worst
 }
@@ -164,7 +164,7 @@ func (s Summary) isWorseThan(b Summary) bool {
 // such a split.
 func (r Report) splitOffSummary(tr *i18n.Translator, name string) (Summary, bool) {
 	s, _ := r.SpaceByName(name)
-	return Summary{Safety: LevelUncertain, Text: tr.Translate("behind.calm", "houses", tr.JoinList(s.OtherSideHouses))}, len(s.OtherSideHouses) > 0
+	return Summary{Safety: LevelUncertain, Text: tr.Translate("left-behind.calm", "houses", tr.JoinList(s.OtherSideHouses))}, len(s.OtherSideHouses) > 0
 }
 
 // maxListedLostWrites is the maximum number of lost changes that a message names.

@@ -196,11 +196,11 @@ func (r Replication) groupHouses() (s houseGroups) {
 func (r Replication) Summarize(tr *i18n.Translator, subject string) Summary {
 	c := r.baseSummary(tr, subject)
 	if r.LocalDiskFull && (c.Safety == LevelSafe || c.Safety == LevelUncertain && c.Note == "") {
-		c.Note, c.Action = tr.Translate("calm.full"), ActionFreeSpace
+		c.Note, c.Action = tr.Translate("summary.full"), ActionFreeSpace
 	}
 	c = r.addFullHousesNote(tr, c)
 	if r.UnreplicatedWrites > 0 && c.Safety == LevelUncertain && c.completeHouseCount < 2 && !r.SingleHouse && !r.NoSecondHouseFits {
-		c.Note = strings.TrimSpace(c.Note + " " + tr.Translate("calm.unsent", "n", r.UnreplicatedWrites))
+		c.Note = strings.TrimSpace(c.Note + " " + tr.Translate("summary.unsent", "n", r.UnreplicatedWrites))
 	}
 	return r.addBacklogs(tr, c)
 }
@@ -215,20 +215,20 @@ func (r Replication) baseSummary(tr *i18n.Translator, subject string) Summary {
 	}
 	switch {
 	case r.NoReplicaLeft:
-		c := line(LevelCritical, "calm.nowhere")
+		c := line(LevelCritical, "summary.nowhere")
 		c.Action, c.completeHouseCount = ActionShowLostFiles, 0
 		return c
 	case r.LostFileCount != 0:
-		c := line(LevelCritical, "calm.lost", "n", r.LostFileCount)
+		c := line(LevelCritical, "summary.lost", "n", r.LostFileCount)
 		if r.LostFileCount == UnknownFileCount {
-			c = line(LevelCritical, "calm.lost.some")
+			c = line(LevelCritical, "summary.lost.some")
 		} else if r.OnlyPhotosLost {
-			c = line(LevelCritical, "calm.lost.photos", "n", r.LostFileCount)
+			c = line(LevelCritical, "summary.lost.photos", "n", r.LostFileCount)
 		}
 		c.Action = ActionShowLostFiles
 		return c
 	case r.CatalogDamaged:
-		c := line(LevelCritical, "calm.lost.perhaps")
+		c := line(LevelCritical, "summary.lost.perhaps")
 		c.Action = ActionShowLostFiles
 		return c
 	case r.AllEvicted && !r.LastEviction.EarliestDeadline.IsZero():
@@ -236,10 +236,10 @@ func (r Replication) baseSummary(tr *i18n.Translator, subject string) Summary {
 		c.Action = ActionRescueLastCopy
 		return c
 	case r.SoleHolderHouse != "" || r.NoSecondHouseFits && n == 1 && r.WantedCopies > 1:
-		key := "calm.last"
+		key := "summary.last"
 		if r.SoleHolderHouse == "" {
 			if len(s.formerlyComplete) > 0 { // the full houses may still have the older files
-				key = "calm.last.some"
+				key = "summary.last.some"
 			}
 			r.SoleHolderHouse = s.complete[0].House
 		}
@@ -247,46 +247,46 @@ func (r Replication) baseSummary(tr *i18n.Translator, subject string) Summary {
 		c.Action = ActionRescueLastCopy
 		return c
 	case r.NoSecondHouseFits && n == 0:
-		c := line(LevelUncertain, "calm.crowded")
+		c := line(LevelUncertain, "summary.crowded")
 		c.Action = ActionFreeSpace
 		return c
 	case r.BoxJustStarted && len(r.housesLastKnownComplete()) > 1:
 		last := r.housesLastKnownComplete()
-		return line(LevelUncertain, "calm.waking", "n", len(last), "at", tr.FormatRelativeTime(latestRemoteCompleteTime(last), r.Now)).
-			withNote(strings.TrimSpace(r.offlineNote(tr, s) + " " + tr.Translate("calm.waking.note")))
+		return line(LevelUncertain, "summary.waking", "n", len(last), "at", tr.FormatRelativeTime(latestRemoteCompleteTime(last), r.Now)).
+			withNote(strings.TrimSpace(r.offlineNote(tr, s) + " " + tr.Translate("summary.waking.note")))
 	case n == 1 && r.WantedCopies > 1 && len(s.formerlyComplete) > 0 && s.presumedLostCount == len(s.formerlyComplete):
-		c := line(LevelCritical, "calm.last", "house", s.complete[0].House)
+		c := line(LevelCritical, "summary.last", "house", s.complete[0].House)
 		if c.Action = ActionRescueLastCopy; !r.ReaderIsKeeper {
-			c.Note, c.Action = tr.Translate("calm.last.ask"), ActionNone
+			c.Note, c.Action = tr.Translate("summary.last.ask"), ActionNone
 		}
 		return c
 	case n == 1 && len(s.formerlyComplete) > 0 && len(s.offline) > 0 && len(s.syncing) == 0:
-		c := line(LevelUncertain, "calm.now", "n", len(s.offline), "houses", tr.JoinList(houseNames(s.offline)), "where", describeLocation(tr, s.complete[0]))
-		return c.withNote(tr.Translate("calm.now.note") + " " + r.offlineNote(tr, s))
+		c := line(LevelUncertain, "summary.now", "n", len(s.offline), "houses", tr.JoinList(houseNames(s.offline)), "where", describeLocation(tr, s.complete[0]))
+		return c.withNote(tr.Translate("summary.now.note") + " " + r.offlineNote(tr, s))
 	case r.UnconfirmedByLeader:
-		return line(LevelUncertain, "calm.unknown").withNote(r.offlineNote(tr, s))
+		return line(LevelUncertain, "summary.unknown").withNote(r.offlineNote(tr, s))
 	case n == 1 && len(s.syncing) > 0:
-		return line(LevelUncertain, "calm.growing", "where", describeLocation(tr, s.complete[0]), "house", s.syncing[0].House).withNote(strings.TrimSpace(r.describeSyncProgress(tr, s) + " " + r.offlineNote(tr, s)))
+		return line(LevelUncertain, "summary.growing", "where", describeLocation(tr, s.complete[0]), "house", s.syncing[0].House).withNote(strings.TrimSpace(r.describeSyncProgress(tr, s) + " " + r.offlineNote(tr, s)))
 	case n == 1 && len(s.offline) > 0: // a second house went offline before it had received all data
-		return line(LevelUncertain, "calm.growing", "where", describeLocation(tr, s.complete[0]), "house", s.offline[0].House).withNote(r.offlineNote(tr, s))
+		return line(LevelUncertain, "summary.growing", "where", describeLocation(tr, s.complete[0]), "house", s.offline[0].House).withNote(r.offlineNote(tr, s))
 	case n == 1 && len(r.HouseReplicas) == 1 && r.SingleHouse && r.ReaderIsKeeper && r.WantedCopies > 1:
-		key := "calm.alone"
+		key := "summary.alone"
 		if !r.LastEncryptedBackup.IsZero() {
-			key = "calm.alone.backup"
+			key = "summary.alone.backup"
 		}
 		c := line(LevelUncertain, key, "where", describeLocation(tr, s.complete[0]), "when", tr.FormatRelativeTime(r.LastEncryptedBackup, r.Now))
 		c.Action = ActionInvite
 		return c
 	case n == 1:
-		return line(LevelUncertain, "calm.one", "where", describeLocation(tr, s.complete[0]))
+		return line(LevelUncertain, "summary.one", "where", describeLocation(tr, s.complete[0]))
 	case n > 1 && r.UnreplicatedWrites > 0:
-		return line(LevelUncertain, "calm.new", "n", r.UnreplicatedWrites, "houses", tr.FormatCount(n, "house")).withNote(r.offlineNote(tr, s))
+		return line(LevelUncertain, "summary.new", "n", r.UnreplicatedWrites, "houses", tr.FormatCount(n, "house")).withNote(r.offlineNote(tr, s))
 	case n > 1:
-		return s.addSharedNetwork(tr, line(LevelSafe, "calm.safe", "n", n).withNote(r.safeLevelNote(tr, s)))
+		return s.addSharedNetwork(tr, line(LevelSafe, "summary.safe", "n", n).withNote(r.safeLevelNote(tr, s)))
 	case len(s.syncing) > 1 && len(s.formerlyComplete) > 0:
-		return line(LevelUncertain, "calm.copying").withNote(r.offlineNote(tr, s))
+		return line(LevelUncertain, "summary.copying").withNote(r.offlineNote(tr, s))
 	}
-	return line(LevelUncertain, "calm.unknown").withNote(r.offlineNote(tr, s))
+	return line(LevelUncertain, "summary.unknown").withNote(r.offlineNote(tr, s))
 }
 
 // addSharedNetwork adds to the summary c that several complete copies are on this box's network. It
@@ -298,9 +298,9 @@ func (s houseGroups) addSharedNetwork(tr *i18n.Translator, c Summary) Summary {
 		return c
 	}
 	if len(near) == len(s.complete) {
-		c.Text = tr.Translate("calm.same-network", "n", len(near))
+		c.Text = tr.Translate("summary.same-network", "n", len(near))
 	}
-	note := tr.Translate("calm.same-network.note", "houses", tr.JoinList(houseNames(near)))
+	note := tr.Translate("summary.same-network.note", "houses", tr.JoinList(houseNames(near)))
 	return c.withNote(strings.TrimSpace(note + " " + c.Note))
 }
 
@@ -311,7 +311,7 @@ func (r Replication) offlineNote(tr *i18n.Translator, s houseGroups) string {
 		return r.Now.Sub(h.OfflineSince) < checkOfflineHouseAfter || r.isReplaced(h)
 	}
 	if long := slices.DeleteFunc(slices.Clone(s.offline), needsNoCheck); len(long) > 0 {
-		return note + " " + tr.Translate("calm.away.ask", "n", len(long))
+		return note + " " + tr.Translate("summary.away.ask", "n", len(long))
 	}
 	return note + r.repairNote(tr, s)
 }
@@ -324,9 +324,9 @@ func (r Replication) safeLevelNote(tr *i18n.Translator, s houseGroups) string {
 	case len(s.offline) > 0:
 		return r.offlineNote(tr, s)
 	case len(s.complete) == 2 && r.WantedCopies > 2 && len(s.syncing) > 0:
-		return tr.Translate("calm.third")
+		return tr.Translate("summary.third")
 	case len(s.complete) < r.WantedCopies && len(s.syncing) > 0:
-		return tr.Translate("calm.more")
+		return tr.Translate("summary.more")
 	}
 	return ""
 }
@@ -384,7 +384,7 @@ func (r Replication) describeOfflineHouses(tr *i18n.Translator, list []HouseRepl
 	if len(names) == 0 {
 		return ""
 	}
-	return tr.Translate("calm.away", "n", len(names), "houses", tr.JoinList(names), "since", tr.FormatRelativeTime(since, r.Now))
+	return tr.Translate("summary.away", "n", len(names), "houses", tr.JoinList(names), "since", tr.FormatRelativeTime(since, r.Now))
 }
 
 // describeSyncProgress describes the download progress of the first house that is still syncing. It
@@ -395,16 +395,16 @@ func (r Replication) describeSyncProgress(tr *i18n.Translator, s houseGroups) st
 	}
 	h := s.syncing[0]
 	if h.TimeLeft == 0 {
-		return tr.Translate("calm.done", "percent", h.PercentDone, "house", h.House)
+		return tr.Translate("summary.done", "percent", h.PercentDone, "house", h.House)
 	}
-	return tr.Translate("calm.done.left", "percent", h.PercentDone, "house", h.House, "left", tr.FormatDuration(h.TimeLeft))
+	return tr.Translate("summary.done.left", "percent", h.PercentDone, "house", h.House, "left", tr.FormatDuration(h.TimeLeft))
 }
 
 // describeLocation returns the translated phrase "here" for this house, and a phrase with the house
 // name otherwise.
 func describeLocation(tr *i18n.Translator, h HouseReplica) string {
 	if h.IsLocal {
-		return tr.Translate("calm.here")
+		return tr.Translate("summary.here")
 	}
-	return tr.Translate("calm.at", "house", h.House)
+	return tr.Translate("summary.at", "house", h.House)
 }

@@ -30,7 +30,7 @@ func From(err error) *i18n.Error {
 	}
 	if refusal, ok := errors.AsType[*pair.RefusalError](err); ok {
 		code := cmp.Or(pairingCodes[refusal.Code], "garbage")
-		e := &i18n.Error{Key: "said.invite." + code, StableCode: code, Status: http.StatusConflict, Cause: err}
+		e := &i18n.Error{Key: "refusal.invite." + code, StableCode: code, Status: http.StatusConflict, Cause: err}
 		if refusal.Code == pair.CodeNameTaken || refusal.Code == pair.CodeInvalidName {
 			e.Field = "box"
 		}
@@ -52,28 +52,28 @@ var table = []struct {
 }{
 	{circlestate.ErrNoCircle, 409, "no-circle", "error.no-circle", ""},
 	{pair.ErrNoCircle, 409, "no-circle", "error.no-circle", ""},
-	{netaddr.ErrBadHost, 409, "bad-host", "said.bad-host", ""},
-	{netaddr.ErrBadPort, 409, "bad-port", "said.bad-port", ""},
-	{netaddr.ErrUnusableAddr, 409, "unusable-address", "said.unusable-address", ""},
-	{circlestate.ErrBoxStillOnline, 409, "not-lost", "said.not-lost", ""},
-	{circlestate.ErrQuorumRemains, 409, "enough-left", "said.enough-left", ""},
+	{netaddr.ErrBadHost, 409, "bad-host", "refusal.bad-host", ""},
+	{netaddr.ErrBadPort, 409, "bad-port", "refusal.bad-port", ""},
+	{netaddr.ErrUnusableAddr, 409, "unusable-address", "refusal.unusable-address", ""},
+	{circlestate.ErrBoxStillOnline, 409, "not-lost", "refusal.not-lost", ""},
+	{circlestate.ErrQuorumRemains, 409, "enough-left", "refusal.enough-left", ""},
 	{catalog.ErrNoHistory, 400, "no-history", "bucket.error.no-history", ""},
 	{ticket.ErrNotTicket, 409, "no-ticket", "error.no-ticket", "ticket"},
 	{ticket.ErrIncomplete, 409, "incomplete-ticket", "error.incomplete", "ticket"},
 	{ticket.ErrUnsupportedVersion, 409, "newer-ticket", "error.newer", "ticket"},
 	{ticket.ErrBackupTicket, 409, "backup-ticket", "backup-partner.backup-ticket", "ticket"},
-	{ticket.ErrNoAddress, 409, "no-address", "said.no-address", ""},
+	{ticket.ErrNoAddress, 409, "no-address", "refusal.no-address", ""},
 	{qr.ErrNoCode, 400, "bad-request", "error.no-code", "photo"},
 	{qr.ErrFormat, 400, "bad-request", "error.no-picture", "photo"},
 	{qr.ErrTooLarge, 400, "bad-request", "error.large-picture", "photo"},
-	{pair.ErrNoPendingJoin, 409, "not-waiting", "said.not-waiting", ""},
-	{pair.ErrNoOpenTicket, 409, "no-open-ticket", "said.no-open-ticket", ""},
+	{pair.ErrNoPendingJoin, 409, "not-waiting", "refusal.not-waiting", ""},
+	{pair.ErrNoOpenTicket, 409, "no-open-ticket", "refusal.no-open-ticket", ""},
 	{roster.ErrNameTaken, 409, "name-taken", "error.name-taken", "box"},
 	{roster.ErrNameTooLong, 409, "bad-name", "error.name-long", "box"},
 	{roster.ErrInvalidName, 409, "bad-name", "error.name", "box"},
-	{roster.ErrInvalidReplacement, 409, "bad-replacement", "said.bad-replacement", ""},
-	{roster.ErrLastBox, 409, "last-box", "said.last-box", ""},
-	{circlestate.ErrMalformedCommand, 409, "malformed", "said.malformed", ""},
+	{roster.ErrInvalidReplacement, 409, "bad-replacement", "refusal.bad-replacement", ""},
+	{roster.ErrLastBox, 409, "last-box", "refusal.last-box", ""},
+	{circlestate.ErrMalformedCommand, 409, "malformed", "refusal.malformed", ""},
 	{entry.ErrPartitioned, 409, "apart", "error.apart", ""},
 	{placement.ErrNoEligibleBox, 500, "inside", "error.nobody-willing", ""},
 	{entry.ErrCommitTimeout, 409, "late", "error.late", ""},

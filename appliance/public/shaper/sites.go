@@ -157,9 +157,9 @@ func (s *shapedResponse) refuse(reason error) {
 	for _, name := range []string{"Content-Range", "Content-Encoding", "Content-Disposition", "Accept-Ranges", "ETag", "Last-Modified"} {
 		h.Del(name)
 	}
-	key := "line.busy"
+	key := "bandwidth.busy"
 	if errors.Is(reason, ErrMonthlyQuotaExceeded) {
-		key = "line.spent"
+		key = "bandwidth.spent"
 		h.Set("Connection", "close")
 	}
 	h.Set("Cache-Control", "no-store")

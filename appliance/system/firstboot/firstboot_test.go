@@ -231,7 +231,7 @@ func TestSetup_GiftJoinsAutomatically(t *testing.T) {
 		s, stop = b.start()
 		checkStage(t, s, StageSearchingForGiver, "isn’t responding yet")
 		stop()
-		b.networkProblem = NetworkProblem{MessageKey: "snag.cable"}
+		b.networkProblem = NetworkProblem{MessageKey: "network-problem.cable"}
 		s, stop = b.start()
 		checkStage(t, s, StageSearchingForGiver, "No network cable is plugged in")
 		stop()

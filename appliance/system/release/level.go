@@ -130,9 +130,9 @@ func (m *Manager) RequiredReleaseHint(tr *i18n.Translator) string {
 	case m.components.RaftNode.CircleFormatLevel() == 1:
 		return ""
 	case m.Updater == nil:
-		return tr.Translate("ticket.image.newest")
+		return tr.Translate("box-invitation.image.newest")
 	}
-	return tr.Translate("ticket.image", "release", m.Updater.RunningRelease().ReleaseName)
+	return tr.Translate("box-invitation.image", "release", m.Updater.RunningRelease().ReleaseName)
 }
 
 // CheckAtStartup fails if the release is too old for the circle and the box cannot be updated.

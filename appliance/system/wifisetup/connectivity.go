@@ -47,17 +47,17 @@ func (c connectivity) networkProblem() firstboot.NetworkProblem {
 	case c.HasAddress && c.InternetReachable:
 		return firstboot.NetworkProblem{}
 	case c.HasAddress:
-		return firstboot.NetworkProblem{MessageKey: "snag.internet"}
+		return firstboot.NetworkProblem{MessageKey: "network-problem.internet"}
 	case c.HasNetworkCable:
-		return firstboot.NetworkProblem{MessageKey: "snag.address"}
+		return firstboot.NetworkProblem{MessageKey: "network-problem.address"}
 	case c.WifiState.CurrentLink.SSID != "":
-		return firstboot.NetworkProblem{MessageKey: "snag.address.wifi", MessageArgs: []any{"name", c.WifiState.CurrentLink.SSID}}
+		return firstboot.NetworkProblem{MessageKey: "network-problem.address.wifi", MessageArgs: []any{"name", c.WifiState.CurrentLink.SSID}}
 	case c.WifiState.JoinFailure != wifi.NoFailure:
 		return firstboot.NetworkProblem{MessageKey: "wifi.trouble." + string(c.WifiState.JoinFailure), MessageArgs: []any{"name", c.WifiState.LastTriedSSID}}
 	case c.HasWifiRadio:
-		return firstboot.NetworkProblem{MessageKey: "snag.cable.wifi"}
+		return firstboot.NetworkProblem{MessageKey: "network-problem.cable.wifi"}
 	}
-	return firstboot.NetworkProblem{MessageKey: "snag.cable"}
+	return firstboot.NetworkProblem{MessageKey: "network-problem.cable"}
 }
 
 // assignedAddrs returns the addresses that the network to which an interface is connected has

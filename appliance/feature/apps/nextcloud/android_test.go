@@ -276,7 +276,7 @@ func TestAndroid_Trash(t *testing.T) {
 	if r := removed["Photos/old.JPG"]; len(removed) != 3 || r["nc:trashbin-filename"] != "old.JPG" || r["nc:trashbin-deletion-time"] < "17" {
 		t.Fatalf("the trash: %q", removed)
 	}
-	phone.expectStatus(http.StatusForbidden, "PROPFIND", removed["Photos/2024"]["href"], "", "Depth", "1").WantHTML("@trouble.removed-folder.do")
+	phone.expectStatus(http.StatusForbidden, "PROPFIND", removed["Photos/2024"]["href"], "", "Depth", "1").WantHTML("@problem.removed-folder.do")
 	phone.expectStatus(201, "MOVE", removed["Photos/2024"]["href"], "", "Destination", "https://hens.example/remote.php/dav/trashbin/mia/restore/2024")
 	phone.assertFileContent("/Photos/2024/film.mov", "bytes")
 	phone.expectStatus(204, "DELETE", removed["new.png"]["href"], "")

@@ -23,7 +23,7 @@ func TestPut_VerifiesChecksumAndLength(t *testing.T) {
 	c := newTestEnv(t).newClient(desktopAgent)
 	c.expectStatus(201, "PUT", userFilesPath+"/a", "old")
 	for _, header := range append(declarations("hen egg"), []string{"X-Expected-Entity-Length", "7"}) {
-		c.expectStatus(400, "PUT", userFilesPath+"/a", "hen", header...).WantText("@trouble.checksum.what")
+		c.expectStatus(400, "PUT", userFilesPath+"/a", "hen", header...).WantText("@problem.checksum.what")
 		c.expectStatus(400, "PUT", userFilesPath+"/a", "", header...)
 		c.assertFileContent("/a", "old")
 		c.expectStatus(201, "PUT", userFilesPath+"/b", "hen egg", header...)

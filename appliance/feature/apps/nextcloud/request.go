@@ -126,7 +126,7 @@ func (q *request) explainError(err error) (int, string) {
 	}
 	switch {
 	case errors.Is(err, album.ErrRateLimited):
-		return http.StatusTooManyRequests, w.Translate("talk.many", "most", album.MaxReactionsPerHour)
+		return http.StatusTooManyRequests, w.Translate("comments.many", "most", album.MaxReactionsPerHour)
 	case errors.Is(err, davxml.ErrTooLarge):
 		t = space.UserErrorForCode(w, t.Status, "xml-limit")
 	case errors.Is(err, errNotSupported):

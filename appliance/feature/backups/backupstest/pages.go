@@ -21,7 +21,7 @@ func ConfirmAs(br *appliancetest.Browser, p pagetest.Response, button string) pa
 
 // LinkOnPage returns the pairing link that a page shows.
 func LinkOnPage(p pagetest.Response) string {
-	return html.UnescapeString(p.Find("textbox", "@ticket.line").Text())
+	return html.UnescapeString(p.Find("textbox", "@box-invitation.line").Text())
 }
 
 // CodeOnSheet returns the backup code that a page shows.

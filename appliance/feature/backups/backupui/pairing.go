@@ -118,7 +118,7 @@ func loadPairing(q *page.Request, f *page.Form) (pairingBody, error) {
 		if err != nil {
 			return body, err
 		}
-		body.Link, body.QR = page.CopyableText{Label: q.Translate("ticket.line"), Text: invitation.Link}, template.HTML(code.SVG())
+		body.Link, body.QR = page.CopyableText{Label: q.Translate("box-invitation.line"), Text: invitation.Link}, template.HTML(code.SVG())
 	}
 	return body, err
 }

@@ -27,7 +27,7 @@ func (p *Pages) orphanCards(q *page.Request, _ status.Report) []page.ActionCard 
 	if len(list) == 0 {
 		return nil
 	}
-	return []page.ActionCard{{Key: "buckets-left", Heading: q.Translate("bucket.orphan.head", "n", len(list)), Text: q.Translate("bucket.orphan.text"), ButtonPath: Path, ButtonLabel: q.Translate("deed.answer")}}
+	return []page.ActionCard{{Key: "buckets-left", Heading: q.Translate("bucket.orphan.head", "n", len(list)), Text: q.Translate("bucket.orphan.text"), ButtonPath: Path, ButtonLabel: q.Translate("action-card.answer")}}
 }
 
 // listOrphans returns the buckets that have no owner. The list is empty unless the user is a keeper.

@@ -75,10 +75,10 @@ func TestFiles_CanEditAndDeleteSingleItems(t *testing.T) {
 	}
 	c.expectStatus(204, "PUT", dir+"a.ics", vetEvent)
 	for _, ordinary := range []string{"temple.ics", "ben.newman.ics"} {
-		c.expectStatus(403, "PUT", dir+ordinary, version(ordinary)).WantText("@trouble.calendar-duplicate.what")
+		c.expectStatus(403, "PUT", dir+ordinary, version(ordinary)).WantText("@problem.calendar-duplicate.what")
 	}
 	for _, invalid := range []string{"", "text", benCard, vetEvent[:80], vetEvent + vetEvent} {
-		c.expectStatus(403, "PUT", dir+"a.ics", invalid).WantText("@trouble.calendar-invalid.what")
+		c.expectStatus(403, "PUT", dir+"a.ics", invalid).WantText("@problem.calendar-invalid.what")
 		c.send("PUT", dir+"a.tmp", strings.NewReader(invalid))
 		c.expectStatus(403, "MOVE", dir+"a.tmp", "", "Destination", dir+"a.ics")
 	}

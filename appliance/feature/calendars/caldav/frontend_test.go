@@ -138,7 +138,7 @@ func TestCalDAV_VerifiesChecksum(t *testing.T) {
 func TestCalDAV_ExplainsOversizedItem(t *testing.T) {
 	large := strings.Repeat("x", organizer.MaxItemBytes+1)
 	newAppClient(t, desktopAgent).expectStatus(413, "PUT", "/remote.php/dav/calendars/mia/Personal/a.ics", large).
-		WantText("@trouble.item-limit.what")
+		WantText("@problem.item-limit.what")
 }
 
 func TestCalDAV_PartitionedBoxServesListingsOnlyToPhones(t *testing.T) {

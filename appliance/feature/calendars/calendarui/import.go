@@ -40,7 +40,7 @@ func (or *organizerRequest) recentImports() (list []recentImport, err error) {
 	for _, p := range all {
 		at := p.Time.In(or.userTimeZone())
 		list = append(list, recentImport{p.ID, or.Translator.FormatDate(at) + ", " + at.Format("15:04"),
-			or.Translate("import.recent.items", "n", p.ItemCount, "names", or.quotedTitles(p.CollectionTitles))})
+			or.Translate("calendar-import.recent.items", "n", p.ItemCount, "names", or.quotedTitles(p.CollectionTitles))})
 	}
 	return list, err
 }
@@ -56,7 +56,7 @@ func (or *organizerRequest) renderImportForm(f *page.Form) (err error) {
 	if b.RecentImports, err = or.recentImports(); err != nil {
 		return err
 	}
-	return or.Render("import", page.Page{Title: or.Translate("import.title"), ActiveTab: "more", ExtraStylesheet: stylesheet, Form: f, Body: b})
+	return or.Render("import", page.Page{Title: or.Translate("calendar-import.title"), ActiveTab: "more", ExtraStylesheet: stylesheet, Form: f, Body: b})
 }
 
 func (or *organizerRequest) collectionOptions(kind organizer.CollectionKind) (list []collectionOption, err error) {
@@ -101,7 +101,7 @@ func (or *organizerRequest) handleImport() error {
 		return err
 	}
 	if file == nil {
-		f.AddError("export", "need.export")
+		f.AddError("export", "required.export")
 		return or.renderImportForm(f)
 	}
 	r, err := or.Organizer.Import(or.R.Context(), or.userFiles, file, or.importTarget(f))
@@ -134,25 +134,25 @@ func (or *organizerRequest) importTarget(f *page.Form) organizer.ImportTarget {
 func (or *organizerRequest) describeRemedy(c organizer.RejectReason) string {
 	switch c {
 	case organizer.ReasonTooLarge:
-		return or.Translate("import.smaller", "most", or.Translator.FormatBytes(organizer.MaxImportBytes), "csv", or.Translator.FormatBytes(organizer.MaxCSVBytes))
+		return or.Translate("calendar-import.smaller", "most", or.Translator.FormatBytes(organizer.MaxImportBytes), "csv", or.Translator.FormatBytes(organizer.MaxCSVBytes))
 	case organizer.ReasonUnknownColumns:
-		return or.Translate("import.headings")
+		return or.Translate("calendar-import.headings")
 	}
-	return or.Translate("import.instead")
+	return or.Translate("calendar-import.instead")
 }
 
 // describeImportError says what is wrong with a file or with one of its entries.
 func (or *organizerRequest) describeImportError(c organizer.RejectReason) string {
 	return or.Translate(cmp.Or(map[organizer.RejectReason]string{
-		organizer.ReasonEmpty:          "import.why.empty",
-		organizer.ReasonSpreadsheet:    "import.why.table",
-		organizer.ReasonCorruptZip:     "import.why.damaged",
-		organizer.ReasonTooLarge:       "import.why.large",
-		organizer.ReasonTruncated:      "import.why.cut",
-		organizer.ReasonBadDate:        "import.why.date",
-		organizer.ReasonUnknownColumns: "import.why.columns",
-		organizer.ReasonBadRow:         "import.why.row",
-		organizer.ReasonNoEvent:        "import.why.no-event",
-		organizer.ReasonProposal:       "import.why.proposal",
-	}[c], "import.why.other"))
+		organizer.ReasonEmpty:          "calendar-import.why.empty",
+		organizer.ReasonSpreadsheet:    "calendar-import.why.table",
+		organizer.ReasonCorruptZip:     "calendar-import.why.damaged",
+		organizer.ReasonTooLarge:       "calendar-import.why.large",
+		organizer.ReasonTruncated:      "calendar-import.why.cut",
+		organizer.ReasonBadDate:        "calendar-import.why.date",
+		organizer.ReasonUnknownColumns: "calendar-import.why.columns",
+		organizer.ReasonBadRow:         "calendar-import.why.row",
+		organizer.ReasonNoEvent:        "calendar-import.why.no-event",
+		organizer.ReasonProposal:       "calendar-import.why.proposal",
+	}[c], "calendar-import.why.other"))
 }

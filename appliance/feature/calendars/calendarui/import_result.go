@@ -32,17 +32,17 @@ type importListEntry struct{ Name, Detail string }
 
 // noticeMessages holds the message keys of the heading and the explanation of each kind of notice.
 var noticeMessages = map[organizer.NoticeKind][2]string{
-	organizer.NoticeDayFirst:          {"import.dates", "import.dates.day"},
-	organizer.NoticeMonthFirst:        {"import.dates", "import.dates.month"},
-	organizer.NoticeDamagedPhone:      {"import.phones", "import.phones.text"},
-	organizer.NoticeBadDate:           {"import.bad-dates", "import.bad-dates.text"},
-	organizer.NoticeUnknownZone:       {"import.zone", "import.zone.text"},
-	organizer.NoticeUnreadableRule:    {"import.rule", "import.rule.text"},
-	organizer.NoticeCancelled:         {"import.cancelled", "import.cancelled.text"},
-	organizer.NoticeKeptStored:        {"import.kept", "import.kept.text"},
-	organizer.NoticeSuperseded:        {"import.versions", "import.versions.text"},
-	organizer.NoticePossibleDuplicate: {"import.similar", "import.similar.text"},
-	organizer.NoticeUnknownColumn:     {"import.columns", "import.columns.text"},
+	organizer.NoticeDayFirst:          {"calendar-import.dates", "calendar-import.dates.day"},
+	organizer.NoticeMonthFirst:        {"calendar-import.dates", "calendar-import.dates.month"},
+	organizer.NoticeDamagedPhone:      {"calendar-import.phones", "calendar-import.phones.text"},
+	organizer.NoticeBadDate:           {"calendar-import.bad-dates", "calendar-import.bad-dates.text"},
+	organizer.NoticeUnknownZone:       {"calendar-import.zone", "calendar-import.zone.text"},
+	organizer.NoticeUnreadableRule:    {"calendar-import.rule", "calendar-import.rule.text"},
+	organizer.NoticeCancelled:         {"calendar-import.cancelled", "calendar-import.cancelled.text"},
+	organizer.NoticeKeptStored:        {"calendar-import.kept", "calendar-import.kept.text"},
+	organizer.NoticeSuperseded:        {"calendar-import.versions", "calendar-import.versions.text"},
+	organizer.NoticePossibleDuplicate: {"calendar-import.similar", "calendar-import.similar.text"},
+	organizer.NoticeUnknownColumn:     {"calendar-import.columns", "calendar-import.columns.text"},
 }
 
 func (or *organizerRequest) redirectToImportSummary(summary importSummary) {
@@ -55,14 +55,14 @@ func (or *organizerRequest) handleImportResultPage() error {
 		or.Redirect("/import")
 		return nil
 	}
-	return or.Render("imported", page.Page{Title: or.Translate("import.title"), ActiveTab: "more", ExtraStylesheet: stylesheet, Body: r})
+	return or.Render("imported", page.Page{Title: or.Translate("calendar-import.title"), ActiveTab: "more", ExtraStylesheet: stylesheet, Body: r})
 }
 
 func (or *organizerRequest) summarizeImport(r organizer.ImportResult) importSummary {
-	summary := importSummary{Heading: or.Translate("import.nothing"), Lines: or.importLines(r), ImportID: r.ID, HasEvents: r.EventCount > 0, HasContacts: r.ContactCount > 0}
-	if counts := slices.Concat(or.countText("count.event", r.EventCount), or.countText("import.count.todo", r.TodoCount),
-		or.countText("import.count.journal", r.JournalCount), or.countText("count.contact", r.ContactCount)); len(counts) > 0 && r.AddedCount+r.UpdatedCount > 0 {
-		summary.Heading = or.Translate("import.done", "items", or.Translator.JoinList(counts))
+	summary := importSummary{Heading: or.Translate("calendar-import.nothing"), Lines: or.importLines(r), ImportID: r.ID, HasEvents: r.EventCount > 0, HasContacts: r.ContactCount > 0}
+	if counts := slices.Concat(or.countText("count.event", r.EventCount), or.countText("calendar-import.count.todo", r.TodoCount),
+		or.countText("calendar-import.count.journal", r.JournalCount), or.countText("count.contact", r.ContactCount)); len(counts) > 0 && r.AddedCount+r.UpdatedCount > 0 {
+		summary.Heading = or.Translate("calendar-import.done", "items", or.Translator.JoinList(counts))
 	}
 	if r.FailedCount > 0 {
 		summary.Lists = append(summary.Lists, or.skippedList(r))
@@ -83,13 +83,13 @@ func (or *organizerRequest) countText(key string, n int) []string {
 
 func (or *organizerRequest) importLines(r organizer.ImportResult) (lines []string) {
 	if r.UnchangedCount+r.UpdatedCount > 0 {
-		lines = slices.Concat(or.countText("import.came", r.AddedCount), or.countText("import.already", r.UnchangedCount), or.countText("import.changed", r.UpdatedCount))
+		lines = slices.Concat(or.countText("calendar-import.came", r.AddedCount), or.countText("calendar-import.already", r.UnchangedCount), or.countText("calendar-import.changed", r.UpdatedCount))
 	}
 	if len(r.CollectionTitles) > 0 && r.AddedCount+r.UpdatedCount > 0 {
-		lines = append(lines, or.Translate("import.into", "names", or.quotedTitles(r.CollectionTitles)))
+		lines = append(lines, or.Translate("calendar-import.into", "names", or.quotedTitles(r.CollectionTitles)))
 	}
 	if r.TodoCount+r.JournalCount > 0 {
-		lines = append(lines, or.Translate("import.todos"))
+		lines = append(lines, or.Translate("calendar-import.todos"))
 	}
 	switch {
 	case r.MinHouseCopies == 1 && len(or.Circle.Roster().ActiveHouses()) == 1:
@@ -103,17 +103,17 @@ func (or *organizerRequest) importLines(r organizer.ImportResult) (lines []strin
 func (or *organizerRequest) quotedTitles(titles []string) string {
 	var quoted []string
 	for _, title := range titles {
-		quoted = append(quoted, or.Translate("import.named", "name", or.displayTitle(title)))
+		quoted = append(quoted, or.Translate("calendar-import.named", "name", or.displayTitle(title)))
 	}
 	return or.Translator.JoinList(quoted)
 }
 
 func (or *organizerRequest) skippedList(r organizer.ImportResult) importList {
-	list := importList{Heading: or.Translate("import.failed", "n", r.FailedCount), Text: or.Translate("import.failed.text"), UnlistedCount: r.FailedCount - len(r.Rejected)}
+	list := importList{Heading: or.Translate("calendar-import.failed", "n", r.FailedCount), Text: or.Translate("calendar-import.failed.text"), UnlistedCount: r.FailedCount - len(r.Rejected)}
 	for _, e := range r.Rejected {
-		details := append(or.countText("import.line", e.Line), or.describeImportError(e.Reason))
+		details := append(or.countText("calendar-import.line", e.Line), or.describeImportError(e.Reason))
 		if e.Value != "" {
-			details = append(details, or.Translate("import.named", "name", e.Value))
+			details = append(details, or.Translate("calendar-import.named", "name", e.Value))
 		}
 		list.Entries = append(list.Entries, importListEntry{cmp.Or(e.Name, or.Translate("agenda.untitled")), strings.Join(details, " ")})
 	}
@@ -141,13 +141,13 @@ func (or *organizerRequest) handleUndoImport() error {
 		return err
 	}
 	summary := importSummary{
-		Heading: or.Translate("import.undone"),
-		Lines:   slices.Concat(or.countText("import.undone.removed", r.RemovedCount), or.countText("import.undone.restored", r.RestoredCount)),
-		Lists: slices.Concat(or.noticeList("import.undone.edited", "import.undone.edited.text", r.Edited),
-			or.noticeList("import.undone.expired", "import.undone.expired.text", r.Expired)),
+		Heading: or.Translate("calendar-import.undone"),
+		Lines:   slices.Concat(or.countText("calendar-import.undone.removed", r.RemovedCount), or.countText("calendar-import.undone.restored", r.RestoredCount)),
+		Lists: slices.Concat(or.noticeList("calendar-import.undone.edited", "calendar-import.undone.edited.text", r.Edited),
+			or.noticeList("calendar-import.undone.expired", "calendar-import.undone.expired.text", r.Expired)),
 	}
 	if len(summary.Lines) == 0 {
-		summary.Heading = or.Translate("import.undone.nothing")
+		summary.Heading = or.Translate("calendar-import.undone.nothing")
 	}
 	or.redirectToImportSummary(summary)
 	return nil

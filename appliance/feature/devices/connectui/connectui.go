@@ -163,7 +163,7 @@ func (p *Pages) summarizeReplication(q *page.Request) replicationSummary {
 		if q.R.Context().Err() == nil {
 			q.Logger.Warn("cannot build status report", "err", err)
 		}
-		return replicationSummary{StatusText: q.Translate("calm.unknown")}
+		return replicationSummary{StatusText: q.Translate("summary.unknown")}
 	}
 	s, _ := r.SpaceByName(q.UserSession.LoginName)
 	isWaiting := s.UnreplicatedWrites+len(s.Backlogs) > 0 || r.ContributionOf(q.UserSession.LoginName).IsWaiting()

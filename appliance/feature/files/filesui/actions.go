@@ -112,7 +112,7 @@ func (p pathRequest) handleMkdir(f *page.Form) error {
 	if !ok {
 		return p.renderFolderPage(f)
 	}
-	return p.redirectToEntry(p.path, a.Info.Name, p.writeResultMessage("did.mkdir", a))
+	return p.redirectToEntry(p.path, a.Info.Name, p.writeResultMessage("file-action.mkdir", a))
 }
 
 // createFolder creates the subfolder that the form names. If it fails, the form says why.
@@ -150,7 +150,7 @@ func (p pathRequest) handleRename(f *page.Form) error {
 		return p.rerenderWithErrors(f)
 	}
 	if name == old {
-		return p.redirectToFolder(dir, page.Flash{Text: p.Translate("did.nothing")})
+		return p.redirectToFolder(dir, page.Flash{Text: p.Translate("file-action.nothing")})
 	}
 	return p.confirmRename(name, func() error { return p.rename(name, f) })
 }
@@ -165,7 +165,7 @@ func (p pathRequest) rename(name string, f *page.Form) error {
 		f.FieldErrors["name"] = p.explainErrorWithAdvice(err)
 		return p.rerenderWithErrors(f)
 	}
-	n := p.writeResultMessage("did.rename", a, "old", old)
+	n := p.writeResultMessage("file-action.rename", a, "old", old)
 	n.SetUndo(p.urlFor("/files", space.Join(dir, a.Info.Name))+"?do=rename", p.Translate("undo"), "name", old, "exact", "yes")
 	return p.redirectToEntry(dir, a.Info.Name, n)
 }
@@ -194,7 +194,7 @@ func (p pathRequest) handleMove(f *page.Form) error {
 		return err
 	}
 	if to == dir {
-		return p.redirectToFolder(dir, page.Flash{Text: p.Translate("did.nothing")})
+		return p.redirectToFolder(dir, page.Flash{Text: p.Translate("file-action.nothing")})
 	}
 	a, err := p.moveEntry(p.path, space.Join(to, name))
 	if isConcurrentChange(err) {
@@ -204,7 +204,7 @@ func (p pathRequest) handleMove(f *page.Form) error {
 		f.FieldErrors["to"] = p.explainErrorWithAdvice(err)
 		return p.rerenderWithErrors(f)
 	}
-	n := p.writeResultMessage("did.move", a, "to", folderDisplayName(to, p.rootTitle()))
+	n := p.writeResultMessage("file-action.move", a, "to", folderDisplayName(to, p.rootTitle()))
 	n.SetUndo(p.urlFor("/files", space.Join(to, a.Info.Name))+"?do=move", p.Translate("undo"), "to", dir)
 	return p.redirectToFolder(dir, n)
 }
@@ -219,7 +219,7 @@ func isConcurrentChange(err error) bool {
 // the meantime. It redirects to the parent folder, where a renamed file appears under its new name.
 func (p pathRequest) redirectAfterConcurrentChange() error {
 	dir, name := space.Split(p.path)
-	return p.redirectToFolder(dir, page.Flash{IsError: true, Text: p.Translate("did.meanwhile", "name", name), Details: []string{p.Translate("did.meanwhile.do")}})
+	return p.redirectToFolder(dir, page.Flash{IsError: true, Text: p.Translate("file-action.meanwhile", "name", name), Details: []string{p.Translate("file-action.meanwhile.do")}})
 }
 
 func folderDisplayName(dir, root string) string {
@@ -262,7 +262,7 @@ func (p pathRequest) deleteEntry(info space.Info) error {
 		return err
 	}
 	a.Info.Name = name
-	n := p.writeResultMessage("did.remove", a)
+	n := p.writeResultMessage("file-action.remove", a)
 	n.Details = p.describeLostAccess(info) // the number of copies is of little use for a deletion
 	n.SetUndo(p.urlFor("/files", dir)+"?do=undo", p.Translate("undo"), "node", info.NodeID.String(), "exact", "yes")
 	return p.redirectToFolder(dir, n)
@@ -293,9 +293,9 @@ func (p pathRequest) handleRestoreFromTrash(f *page.Form) error {
 		return space.ErrNotFound
 	case 1:
 		dir, _ := space.Split(results[0].Info.Path)
-		return p.redirectToFolder(dir, p.writeResultMessage("did.undo", results[0]))
+		return p.redirectToFolder(dir, p.writeResultMessage("file-action.undo", results[0]))
 	}
-	return p.redirectToFolder(p.path, page.Flash{Text: p.Translate("several.undone", "n", len(ids))})
+	return p.redirectToFolder(p.path, page.Flash{Text: p.Translate("selection.undone", "n", len(ids))})
 }
 
 func parseNodeID(s string) (node catalog.NodeID, err error) {
@@ -318,6 +318,6 @@ func (p pathRequest) handleRestoreVersion(f *page.Form) error {
 		return err
 	}
 	a.Info.Name = path.Base(p.path)
-	p.RedirectFlash(p.urlFor("/files", p.path), p.writeResultMessage("did.restore", a))
+	p.RedirectFlash(p.urlFor("/files", p.path), p.writeResultMessage("file-action.restore", a))
 	return nil
 }

@@ -20,7 +20,7 @@ func (p pathRequest) handleBulkAction(f *page.Form) error {
 	}
 	switch {
 	case len(names) == 0:
-		return p.redirectToFolder(p.path, page.Flash{Text: p.Translate("several.none"), IsError: true})
+		return p.redirectToFolder(p.path, page.Flash{Text: p.Translate("selection.none"), IsError: true})
 	case len(names) > maxSelectedEntries:
 		return space.ErrLimitExceeded
 	}
@@ -100,7 +100,7 @@ func (p pathRequest) deleteSelected(infos []space.Info) error {
 			nodes = append(nodes, info.NodeID.String())
 		}
 	}
-	n := p.bulkResultMessage(t, p.Translate("several.removed", "n", len(t.succeededNames), "name", t.firstName()))
+	n := p.bulkResultMessage(t, p.Translate("selection.removed", "n", len(t.succeededNames), "name", t.firstName()))
 	if len(nodes) > 0 {
 		n.Details = append(n.Details, p.describeLostAccess(infos...)...)
 		n.SetUndo(p.urlFor("/files", p.path)+"?do=undo", p.Translate("undo"), "exact", "yes", "node", strings.Join(nodes, " "))
@@ -121,7 +121,7 @@ func (r *bulkResult) firstName() string {
 func (p pathRequest) bulkResultMessage(t bulkResult, successText string) page.Flash {
 	n := page.Flash{Text: successText, IsError: len(t.failureMessages) > 0, Details: t.failureMessages}
 	if len(t.succeededNames) == 0 {
-		n.Text = p.Translate("several.failed")
+		n.Text = p.Translate("selection.failed")
 	}
 	return n
 }

@@ -49,7 +49,7 @@ func TestZip_DownloadsFolderTree(t *testing.T) {
 	if len(got) != 2 || got["Garden/Rüben & Äpfel.txt"] != "a list" {
 		t.Errorf("%q", got)
 	}
-	b.Get("/zip/ada/nothing").WantStatus(404).WantHTML("@trouble.missing.what")
+	b.Get("/zip/ada/nothing").WantStatus(404).WantHTML("@problem.missing.what")
 }
 
 func TestBulkAction_MoveZipDeleteAndUndo(t *testing.T) {
@@ -58,18 +58,18 @@ func TestBulkAction_MoveZipDeleteAndUndo(t *testing.T) {
 	b.Upload("/files/ada?do=upload", "files", "a.txt", "1", "b.txt", "2", "c.txt", "3")
 	b.Get("/files/ada?pick=b.txt").WantHTML(`value="b.txt" checked`, `value="a.txt">`)
 	res := b.PostForm("/files/ada?do=several", "pick", "a.txt", "pick", "b.txt", "pick", "gone.txt", "what", "move", "to", "/Garden")
-	res.WantHTML("@several.moved|n=2|to=Garden", `name="picks" value="a.txt/b.txt"`)
+	res.WantHTML("@selection.moved|n=2|to=Garden", `name="picks" value="a.txt/b.txt"`)
 	res.WantNo(`href="/files/ada/a.txt"`)
-	b.PostForm("/files/ada/Garden?do=several", "picks", "a.txt/b.txt", "what", "move", "to", "/").WantHTML("@several.moved|n=2|to=Files")
+	b.PostForm("/files/ada/Garden?do=several", "picks", "a.txt/b.txt", "what", "move", "to", "/").WantHTML("@selection.moved|n=2|to=Files")
 	got := postForZip(b, "/files/ada?do=several", "pick", "a.txt", "pick", "c.txt", "what", "zip")
 	if names := slices.Sorted(mapKeys(got)); !slices.Equal(names, []string{"a.txt", "c.txt"}) {
 		t.Errorf("%q", names)
 	}
-	res = b.PostForm("/files/ada?do=several", "pick", "a.txt", "pick", "b.txt", "what", "remove").WantHTML("@several.removed|n=2")
+	res = b.PostForm("/files/ada?do=several", "pick", "a.txt", "pick", "b.txt", "what", "remove").WantHTML("@selection.removed|n=2")
 	nodes := pagetest.Between(res.Body, `name="node" value="`, `"`)
-	b.PostForm("/files/ada?do=undo", "node", nodes).WantHTML("@several.undone|n=2", "a.txt", "b.txt")
+	b.PostForm("/files/ada?do=undo", "node", nodes).WantHTML("@selection.undone|n=2", "a.txt", "b.txt")
 	b.PostForm("/files/ada?do=several", "what", "remove").WantHTML("@photos.chosen|count=Nothing")
-	b.PostForm("/files/ada?do=several", "pick", "../x", "what", "remove").WantHTML("@trouble.bad-name.what")
+	b.PostForm("/files/ada?do=several", "pick", "../x", "what", "remove").WantHTML("@problem.bad-name.what")
 }
 
 func mapKeys(m map[string]string) func(func(string) bool) {

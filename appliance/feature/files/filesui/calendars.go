@@ -79,7 +79,7 @@ func isCalendarDataError(err error) bool {
 // renderDeleteRefused explains that calendars and contacts cannot be deleted as files, and links to
 // the page that manages them.
 func (p pathRequest) renderDeleteRefused() error {
-	body := page.Message{Title: p.Translate("files.protected.title"), Text: p.Translate("trouble.calendar-protected.what"),
+	body := page.Message{Title: p.Translate("files.protected.title"), Text: p.Translate("problem.calendar-protected.what"),
 		Link: "/calendar", LinkText: p.Translate("files.protected.calendar")}
 	if top, _, _ := strings.Cut(strings.TrimPrefix(p.path, "/"), "/"); strings.EqualFold(top, space.ContactsFolder) {
 		body.Link, body.LinkText = "/contacts", p.Translate("files.protected.contacts")

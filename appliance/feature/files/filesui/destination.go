@@ -79,7 +79,7 @@ func (p pathRequest) handleFolderBrowser(f *page.Form) error {
 		names = params["pick"]
 	}
 	if len(names) == 0 {
-		return p.redirectToListing(p.path, "", "", page.Flash{Text: p.Translate("several.none"), IsError: true})
+		return p.redirectToListing(p.path, "", "", page.Flash{Text: p.Translate("selection.none"), IsError: true})
 	}
 	b := p.newFolderBrowser(params.Get("action"), names)
 	if !params.Has("to") {

@@ -60,7 +60,7 @@ func (r *pageRequest) chooseEraseMode(f *page.Form, isOptional bool) (trash.Mode
 			return trash.KeepProtected, err
 		}
 	case !isOptional:
-		f.AddError("password", "need.password")
+		f.AddError("password", "required.password")
 	}
 	return trash.KeepProtected, nil
 }

@@ -151,7 +151,7 @@ func (p pathRequest) describeReplication(s status.Space) string {
 	case len(s.HousesWithCompleteCopy) == 0:
 		return p.Translate("kept.none")
 	case s.Repair == status.RepairRunning:
-		return p.Translate("kept.houses", "n", len(s.HousesWithCompleteCopy), "houses", p.Translator.JoinList(s.HousesWithCompleteCopy)) + " " + p.Translate("calm.repair.running")
+		return p.Translate("kept.houses", "n", len(s.HousesWithCompleteCopy), "houses", p.Translator.JoinList(s.HousesWithCompleteCopy)) + " " + p.Translate("summary.repair.running")
 	case slices.ContainsFunc(s.LaggingReplicas, func(l status.LaggingReplica) bool { return l.Offline }):
 		return p.Translate("kept.houses", "n", len(s.HousesWithCompleteCopy), "houses", p.Translator.JoinList(s.HousesWithCompleteCopy)) + " " + p.Translate("kept.offline")
 	case len(s.HousesWithCompleteCopy) < s.PossibleCopies:

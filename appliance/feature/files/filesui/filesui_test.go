@@ -97,15 +97,15 @@ func TestFileAction_StaleFormChangesNothing(t *testing.T) {
 
 func TestFolder_CreateRenameMoveAndSearch(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
-	b.PostForm("/files/ada?do=mkdir", "folder", "Garden").WantHTML("@did.mkdir|name=Garden")
+	b.PostForm("/files/ada?do=mkdir", "folder", "Garden").WantHTML("@file-action.mkdir|name=Garden")
 	res := b.PostForm("/files/ada?do=mkdir", "folder", "Garden").WantStatus(http.StatusUnprocessableEntity)
-	res.WantHTML("@trouble.exists.what", `value="Garden"`)
-	b.PostForm("/files/ada?do=mkdir", "folder", " ").WantHTML("@need.folder")
-	b.PostForm("/files/ada?do=mkdir", "folder", "a/b").WantHTML("@trouble.bad-name.what")
+	res.WantHTML("@problem.exists.what", `value="Garden"`)
+	b.PostForm("/files/ada?do=mkdir", "folder", " ").WantHTML("@required.folder")
+	b.PostForm("/files/ada?do=mkdir", "folder", "a/b").WantHTML("@problem.bad-name.what")
 	b.Upload("/files/ada?do=upload", "files", "a.txt", "x")
-	b.PostForm("/files/ada/a.txt?do=rename", "name", "b.txt").WantHTML("@did.rename|old=a.txt|name=b.txt", "Undo")
-	b.PostForm("/files/ada/b.txt?do=rename", "name", "Garden").WantHTML("@trouble.exists.what")
-	b.PostForm("/files/ada/b.txt?do=rename", "name", "x/y").WantHTML("@trouble.bad-name.what")
+	b.PostForm("/files/ada/a.txt?do=rename", "name", "b.txt").WantHTML("@file-action.rename|old=a.txt|name=b.txt", "Undo")
+	b.PostForm("/files/ada/b.txt?do=rename", "name", "Garden").WantHTML("@problem.exists.what")
+	b.PostForm("/files/ada/b.txt?do=rename", "name", "x/y").WantHTML("@problem.bad-name.what")
 	b.PostForm("/files/ada/b.txt?do=move", "to", "/Garden").WantHTML("“b.txt” moved to “Garden”.")
 	b.Get("/files/ada/Garden").WantHTML("b.txt", `href="/files/ada"`)
 	b.Get("/files/ada?q=B.T").WantHTML("@files.found|q=B.T", "b.txt", "/Garden")
@@ -128,7 +128,7 @@ func TestVersions_ListDownloadAndRestore(t *testing.T) {
 	if got := res.Body; got != "first" {
 		t.Errorf("the old version: %q", got)
 	}
-	b.PostForm("/files/ada/a.txt?do=restore", "version", v[1]).WantHTML("<pre class=\"preview\">first</pre>", "@did.restore|name=a.txt")
+	b.PostForm("/files/ada/a.txt?do=restore", "version", v[1]).WantHTML("<pre class=\"preview\">first</pre>", "@file-action.restore|name=a.txt")
 	if code := b.Get("/get/ada/a.txt?version=nonsense").StatusCode; code != http.StatusNotFound {
 		t.Errorf("a version of nothing: %d", code)
 	}
@@ -140,9 +140,9 @@ func TestStorageErrors_AreExplainedToUser(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
 	w.SpaceStore("ada").InjectError(space.ErrFull)
 	res := b.Upload("/files/ada?do=upload", "files", "a.txt", "x")
-	res.WantHTML("No files could be saved.", "There isn’t enough space.", `href="/storage"`).WantText("@trouble.full.do")
+	res.WantHTML("No files could be saved.", "There isn’t enough space.", `href="/storage"`).WantText("@problem.full.do")
 	w.SpaceStore("ada").InjectError(os.ErrInvalid)
-	b.PostForm("/files/ada?do=mkdir", "folder", "x").WantNo("invalid argument").WantHTML("@trouble.inside.what")
+	b.PostForm("/files/ada?do=mkdir", "folder", "x").WantNo("invalid argument").WantHTML("@problem.inside.what")
 }
 
 func TestUpload_TruncatedFileIsNotStored(t *testing.T) {

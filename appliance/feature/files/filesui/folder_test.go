@@ -138,7 +138,7 @@ func TestPhoto_RecognizedWithoutExtension(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
 	w.writeFiles(t, map[string]string{"Opa im Garten": testJPEG(), "IMG_1007.JPG": testJPEG()})
 	p := b.PostForm("/files/ada/IMG_1007.JPG?do=rename", "name", "Oma am See")
-	p.WantHTML("@did.rename|old=IMG_1007.JPG|name=Oma am See.JPG", `src="/small/ada/Oma%20am%20See.JPG?`, `src="/small/ada/Opa%20im%20Garten?`)
+	p.WantHTML("@file-action.rename|old=IMG_1007.JPG|name=Oma am See.JPG", `src="/small/ada/Oma%20am%20See.JPG?`, `src="/small/ada/Opa%20im%20Garten?`)
 	res := b.Fetch("/small/ada/Opa%20im%20Garten")
 	if res.Header.Get("Content-Type") != "image/jpeg" {
 		t.Errorf("its small picture is %v", res.Header)
@@ -148,7 +148,7 @@ func TestPhoto_RecognizedWithoutExtension(t *testing.T) {
 	if h.Get("Content-Type") != "image/jpeg" || !strings.HasSuffix(h.Get("Content-Disposition"), "Opa%20im%20Garten.jpg") {
 		t.Errorf("downloaded: %v", h)
 	}
-	b.PostForm("/files/ada/Oma%20am%20See.JPG?do=rename", "name", "Oma am See").WantHTML("@did.rename|name=Oma am See")
+	b.PostForm("/files/ada/Oma%20am%20See.JPG?do=rename", "name", "Oma am See").WantHTML("@file-action.rename|name=Oma am See")
 }
 
 // TestTextFile_DetectsLegacyEncodings checks that a text file in a legacy encoding is displayed

@@ -39,7 +39,7 @@ func (p pathRequest) buildReplicationBody() (b replicationBody) {
 	}
 	switch broken := r.LostFilePaths(p.storageSpaceName()); {
 	case r.HasDeparted():
-		b.SummaryText = p.Translate("out.where")
+		b.SummaryText = p.Translate("left-circle.where")
 		return b
 	case len(broken) > 0 && p.isLost(r):
 		b.SummaryText = p.Translate("where.lost")

@@ -41,13 +41,13 @@ func (p *Pages) foreignRewindCards(q *page.Request) (cards []page.ActionCard) {
 		card := page.ActionCard{
 			Key:         "rewound " + at,
 			Heading:     q.Translate("rewind.foreign"),
-			Text:        q.Translate("diary.rewound", "names", q.Translator.FormatFileNames(r.FileNames, r.OmittedCount)),
+			Text:        q.Translate("eventlog.rewound", "names", q.Translator.FormatFileNames(r.FileNames, r.OmittedCount)),
 			ButtonPath:  "/shared",
 			ButtonLabel: q.Translate("rewind.foreign.button"),
 			DismissURL:  rewindsSeenPath + "?until=" + at,
 		}
 		if len(r.FileNames) == 0 {
-			card.Text = q.Translate("diary.rewound.unnamed")
+			card.Text = q.Translate("eventlog.rewound.unnamed")
 		}
 		if r.SpaceName != "" {
 			card.ButtonPath = pathRequest{spaceName: r.SpaceName}.urlFor("/removed", "")

@@ -53,7 +53,7 @@ func (p pathRequest) handleNewVersion() error {
 		part, err = form.NextPart()
 	}
 	if err != nil {
-		p.RedirectFlash(p.urlFor("/files", p.path), page.Flash{IsError: true, Text: p.Translate("need.files")})
+		p.RedirectFlash(p.urlFor("/files", p.path), page.Flash{IsError: true, Text: p.Translate("required.files")})
 		return nil
 	}
 	if _, err := p.fs.Stat(p.R.Context(), p.path); err != nil {

@@ -51,7 +51,7 @@ func (r *pageRequest) loadStorageBar() page.StorageBar {
 }
 
 func (r *pageRequest) newUsageOnlyBar(used int64) page.StorageBar {
-	return page.StorageBar{Text: r.Translate("room.takes", "takes", r.Translator.FormatBytes(used))}
+	return page.StorageBar{Text: r.Translate("quota.takes", "takes", r.Translator.FormatBytes(used))}
 }
 
 // newUserStorageBar returns the bar for a user's storage. Its total is the user's limit if that is what
@@ -67,7 +67,7 @@ func (r *pageRequest) newUserStorageBar(st raftnode.OwnerStorage) page.StorageBa
 	format := r.Translator.FormatBytes
 	text := r.Translate("storage.bar", "used", format(st.UsedBytes), "total", format(total), "free", format(st.FreeBytes))
 	if format(st.FreeBytes) == format(total) { // the rounded figures would look like a wrong sum
-		text = r.Translate("room.takes.of", "takes", format(st.UsedBytes), "may", format(total))
+		text = r.Translate("quota.takes.of", "takes", format(st.UsedBytes), "may", format(total))
 	}
 	if st.FreeBytes == 0 {
 		total = 0 // the bar is full, even if the usage is slightly below the limit

@@ -16,7 +16,7 @@ const maxConcurrentTreeCopies = 2
 // moveSelected moves entries of this folder to dest, which may be in another space.
 func (p pathRequest) moveSelected(infos []space.Info, dest pathRequest) error {
 	if dest.isSameFolder(p) || len(infos) == 0 {
-		return p.redirectToFolder(p.path, page.Flash{Text: p.Translate("did.nothing")})
+		return p.redirectToFolder(p.path, page.Flash{Text: p.Translate("file-action.nothing")})
 	}
 	isCopying := dest.spaceName != p.spaceName
 	result := p.writeEach(infos, isCopying, func(info space.Info) (space.WriteResult, error) {
@@ -29,11 +29,11 @@ func (p pathRequest) moveSelected(infos []space.Info, dest pathRequest) error {
 		}
 		return dest.fs.MoveFrom(p.R.Context(), p.fs, info.Path, to, space.MoveOptions{})
 	})
-	n := p.transferMessage("several.moved", result, dest)
+	n := p.transferMessage("selection.moved", result, dest)
 	if len(result.succeededNames) > 0 {
 		n.SetUndo(dest.urlFor("/files", dest.path)+"?do=several", p.Translate("undo"), "what", "move", "into", p.spaceName, "to", p.path, "picks", strings.Join(result.succeededNames, "/"))
 		if isCopying {
-			n.Details = append(n.Details, p.Translate("several.moved.history"))
+			n.Details = append(n.Details, p.Translate("selection.moved.history"))
 		}
 	}
 	return p.redirectToFolder(p.path, n)
@@ -54,7 +54,7 @@ func (p pathRequest) copySelected(infos []space.Info, dest pathRequest) error {
 			}
 		}
 	})
-	return p.redirectToFolder(p.path, p.transferMessage("several.copied", result, dest))
+	return p.redirectToFolder(p.path, p.transferMessage("selection.copied", result, dest))
 }
 
 func (p pathRequest) copyEntry(from string, dest pathRequest, to string) (space.WriteResult, error) {

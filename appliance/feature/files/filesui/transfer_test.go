@@ -63,9 +63,9 @@ func TestFolderBrowser_ReachesEveryFolder(t *testing.T) {
 	w.writeFiles(t, map[string]string{name: "x"})
 	p := followLink(b, b.Get("/files/ada?page=2"), "%23.txt&amp;action=move").WantText("@browse.move.one|name="+name, "@browse.choose").WantNo("Folder 200")
 	p = followLink(b, followLink(b, p, `rel="next"`), "Folder 200")
-	submitForm(b, p, "do=browse", "folder", "a/b").WantStatus(422).WantText("@trouble.bad-name.what", "@browse.move.here")
+	submitForm(b, p, "do=browse", "folder", "a/b").WantStatus(422).WantText("@problem.bad-name.what", "@browse.move.here")
 	p = submitForm(b, p, "do=browse", "folder", "50% & more").WantText("@browse.empty")
-	submitForm(b, p, "do=several", "what", "move").WantText("@several.moved.one|name=" + name + "|to=50% & more")
+	submitForm(b, p, "do=several", "what", "move").WantText("@selection.moved.one|name=" + name + "|to=50% & more")
 	if _, err := fs.Stat(t.Context(), "/Folder 200/50% & more/"+name); err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +85,7 @@ func TestFolderBrowser_KeepsLongSelectionOutOfURLs(t *testing.T) {
 	if got := listedNames(p.Body); !slices.Equal(got, []string{"Garden"}) {
 		t.Errorf("the browser offers %q", got)
 	}
-	submitForm(b, followLink(b, p, "Garden"), "do=several", "what", "move").WantText("@several.moved|n=6|to=Garden")
+	submitForm(b, followLink(b, p, "Garden"), "do=several", "what", "move").WantText("@selection.moved|n=6|to=Garden")
 	b.Get("/files/ada?action=move&selection=forgotten").WantHTML(`class="note bad"`)
 }
 
@@ -104,8 +104,8 @@ func TestTransfer_BetweenSpaces(t *testing.T) {
 	}
 	move("ben").WantStatus(404)
 	b.Get("/files/ada?action=move&pick=Garden&into=ben&to=/").WantStatus(404)
-	move("viewed").WantText("@several.failed")
-	p := move("shared").WantText("@several.moved.history")
+	move("viewed").WantText("@selection.failed")
+	p := move("shared").WantText("@selection.moved.history")
 	b.Fetch("/get/ada/Garden/a.txt").WantStatus(404)
 	b.Fetch("/get/shared/Garden/a.txt").WantStatus(200)
 	submitForm(b, p, "do=several") // undo
@@ -122,11 +122,11 @@ func TestCopy_NumbersTakenNames(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
 	b.PostForm("/files/ada?do=mkdir", "folder", "Garden")
 	w.writeFiles(t, map[string]string{"a.txt": "1", "A (2).txt": "2"})
-	b.PostForm("/files/ada?do=several", "what", "copy", "pick", "a.txt", "to", "/").WantText("@several.copied.one|name=a (3).txt")
-	b.PostForm("/files/ada?do=several", "what", "copy", "pick", "Garden", "to", "/").WantText("@several.copied.one|name=Garden (2)")
+	b.PostForm("/files/ada?do=several", "what", "copy", "pick", "a.txt", "to", "/").WantText("@selection.copied.one|name=a (3).txt")
+	b.PostForm("/files/ada?do=several", "what", "copy", "pick", "Garden", "to", "/").WantText("@selection.copied.one|name=Garden (2)")
 	b.PostForm("/files/ada/Garden?do=mkdir", "folder", "Garden")
-	b.PostForm("/files/ada/Garden?do=several", "what", "copy", "pick", "Garden", "to", "/").WantText("@several.copied.one|name=Garden (3)")
-	b.PostForm("/files/ada?do=several", "what", "copy", "pick", "Garden", "to", "/Garden").WantText("@several.failed")
+	b.PostForm("/files/ada/Garden?do=several", "what", "copy", "pick", "Garden", "to", "/").WantText("@selection.copied.one|name=Garden (3)")
+	b.PostForm("/files/ada?do=several", "what", "copy", "pick", "Garden", "to", "/Garden").WantText("@selection.failed")
 }
 
 func TestFolderSizes_FollowChangesAndSort(t *testing.T) {

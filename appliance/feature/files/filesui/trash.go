@@ -182,7 +182,7 @@ func (r *pageRequest) handlePurge() error {
 func (p pathRequest) handleTrashSelection(ids []string, action func([]catalog.NodeID) error) (err error) {
 	switch {
 	case len(ids) == 0:
-		p.RedirectFlash(p.urlFor("/removed", "")+"?pick", page.Flash{Text: p.Translate("several.none"), IsError: true})
+		p.RedirectFlash(p.urlFor("/removed", "")+"?pick", page.Flash{Text: p.Translate("selection.none"), IsError: true})
 		return nil
 	case len(ids) > maxSelectedEntries:
 		return space.ErrLimitExceeded
@@ -212,7 +212,7 @@ func (p pathRequest) restoreSelected(nodes []catalog.NodeID) error {
 		}
 	}
 	p.listingCache.clear()
-	flash.Text = p.Translate("several.undone", "n", restored)
+	flash.Text = p.Translate("selection.undone", "n", restored)
 	p.RedirectFlash(p.urlFor("/removed", ""), flash)
 	return nil
 }
@@ -223,7 +223,7 @@ func (p pathRequest) handlePurgeNodes(nodes []catalog.NodeID) error {
 	case errors.Is(err, space.ErrBoxOutdated):
 		p.Redirect(p.urlFor("/removed", "")) // return to the trash page, which says whose boxes are outdated
 	case errors.Is(err, space.ErrNotFound):
-		p.RedirectFlash(p.urlFor("/removed", ""), page.Flash{Text: p.Translate("forgood.gone")})
+		p.RedirectFlash(p.urlFor("/removed", ""), page.Flash{Text: p.Translate("delete-permanently.gone")})
 	case err != nil:
 		return err
 	case p.R.Method == http.MethodPost:
@@ -254,9 +254,9 @@ func (p pathRequest) purgeIfConfirmed(preview *trash.PurgePreview) error {
 	if err := p.cfg.TrashPurger.Purge(p.R.Context(), preview, p.R.PostForm["also"], mode); err != nil {
 		return err
 	}
-	key, flash := "forgood.done", page.Flash{}
+	key, flash := "delete-permanently.done", page.Flash{}
 	if mode == trash.KeepProtected {
-		key, flash.Link, flash.LinkText = "forgood.hidden", "/storage", p.Translate("storage.title")
+		key, flash.Link, flash.LinkText = "delete-permanently.hidden", "/storage", p.Translate("storage.title")
 	}
 	flash.Text = p.Translate(key, "n", len(preview.Items), "name", collation.DisplayName(preview.Items[0].Entry.Name))
 	p.RedirectFlash(p.urlFor("/removed", ""), flash)
@@ -266,26 +266,26 @@ func (p pathRequest) purgeIfConfirmed(preview *trash.PurgePreview) error {
 func (p pathRequest) renderPurgeConfirmation(preview *trash.PurgePreview, f *page.Form, changed bool) error {
 	n, first := len(preview.Items), preview.Items[0].Entry
 	body := purgeConfirmBody{
-		Text: p.Translate("forgood.text", "n", n), FreedSpaceText: p.Translate("forgood.frees", "bytes", p.Translator.FormatBytes(preview.MaxFreedBytes)), RemainingReferences: p.listRemainingReferences(preview),
+		Text: p.Translate("delete-permanently.text", "n", n), FreedSpaceText: p.Translate("delete-permanently.frees", "bytes", p.Translator.FormatBytes(preview.MaxFreedBytes)), RemainingReferences: p.listRemainingReferences(preview),
 		FormAction: p.R.URL.RequestURI(), PreviewKey: preview.ConfirmationKey(), BackURL: p.urlFor("/removed", ""), ChangedSincePreview: changed, HasBackups: p.hasBackups(),
 	}
 	if body.Prompt = p.newErasePrompt(""); p.cfg.TrashPurger.ProtectsRecentContent() {
-		body.Prompt.IsOptional, body.Prompt.HintKey = true, "forgood.hint"
+		body.Prompt.IsOptional, body.Prompt.HintKey = true, "delete-permanently.hint"
 	}
 	body.CheckedKeys = p.R.PostForm["also"]
 	if n > 1 {
 		body.EntryNamesText = summarizeNames(p, preview.Items, func(r catalog.TrashEntry) string { return r.Entry.Name })
 	} else if first.IsDir {
-		body.Text = p.Translate("forgood.text.folder")
+		body.Text = p.Translate("delete-permanently.text.folder")
 	}
 	if preview.MaxFreedBytes == 0 {
-		body.FreedSpaceText = p.Translate("forgood.frees.nothing")
+		body.FreedSpaceText = p.Translate("delete-permanently.frees.nothing")
 	} else if len(preview.AffectedAlbums) > 0 {
-		body.FreedSpaceText = p.Translate("forgood.frees.albums", "bytes", p.Translator.FormatBytes(preview.MaxFreedBytes))
+		body.FreedSpaceText = p.Translate("delete-permanently.frees.albums", "bytes", p.Translator.FormatBytes(preview.MaxFreedBytes))
 	}
-	title := p.Translate("forgood.title", "n", n, "name", collation.DisplayName(first.Name))
+	title := p.Translate("delete-permanently.title", "n", n, "name", collation.DisplayName(first.Name))
 	if n == 2 {
-		title = p.Translate("forgood.title.both")
+		title = p.Translate("delete-permanently.title.both")
 	}
 	return p.Render("forgood", page.Page{Title: title, ActiveTab: "files", Form: f, Body: body})
 }
@@ -294,20 +294,20 @@ func (p pathRequest) listRemainingReferences(preview *trash.PurgePreview) (list 
 	name := func(i space.Info) string { return i.Name }
 	for _, a := range preview.AffectedAlbums {
 		if len(a.RemovableFiles) > 0 {
-			list = append(list, remainingReference{p.Translate("forgood.album", "album", a.Title, "names", summarizeNames(p, a.RemovableFiles, name)), p.Translate("forgood.album.out", "album", a.Title), a.SelectionKey})
+			list = append(list, remainingReference{p.Translate("delete-permanently.album", "album", a.Title, "names", summarizeNames(p, a.RemovableFiles, name)), p.Translate("delete-permanently.album.out", "album", a.Title), a.SelectionKey})
 		}
 		if len(a.NonRemovableFiles) > 0 {
-			list = append(list, remainingReference{Text: p.Translate("forgood.album.theirs", "album", a.Title, "names", summarizeNames(p, a.NonRemovableFiles, name))})
+			list = append(list, remainingReference{Text: p.Translate("delete-permanently.album.theirs", "album", a.Title, "names", summarizeNames(p, a.NonRemovableFiles, name))})
 		}
 		if a.SearchFailed {
-			list = append(list, remainingReference{Text: p.Translate("forgood.album.unknown", "album", a.Title)})
+			list = append(list, remainingReference{Text: p.Translate("delete-permanently.album.unknown", "album", a.Title)})
 		}
 	}
 	for _, l := range preview.AffectedLinks {
 		if l.TargetName = collation.DisplayName(l.TargetName); l.TargetsPurgedItem {
-			list = append(list, remainingReference{Text: p.Translate("forgood.link.own", "name", l.TargetName, "at", p.FormatTime(l.CreatedAt))})
+			list = append(list, remainingReference{Text: p.Translate("delete-permanently.link.own", "name", l.TargetName, "at", p.FormatTime(l.CreatedAt))})
 		} else {
-			list = append(list, remainingReference{p.Translate("forgood.link", "name", l.TargetName, "at", p.FormatTime(l.CreatedAt)), p.Translate("forgood.link.end", "name", l.TargetName), l.SelectionKey})
+			list = append(list, remainingReference{p.Translate("delete-permanently.link", "name", l.TargetName, "at", p.FormatTime(l.CreatedAt)), p.Translate("delete-permanently.link.end", "name", l.TargetName), l.SelectionKey})
 		}
 	}
 	return list

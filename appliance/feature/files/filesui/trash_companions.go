@@ -43,13 +43,13 @@ func (p pathRequest) restoreWithCompanions(id string) error {
 	if err != nil {
 		return err
 	}
-	flash := p.writeResultMessage("did.undo", result)
+	flash := p.writeResultMessage("file-action.undo", result)
 	p.restoreCompanions(companions, &flash)
 	if p.R.PostFormValue("stay") == "" {
 		dir, _ := space.Split(result.Info.Path)
 		return p.redirectToFolder(dir, flash)
 	}
-	flash.Link, flash.LinkText = p.urlFor("/files", result.Info.Path), p.Translate("did.undo.open")
+	flash.Link, flash.LinkText = p.urlFor("/files", result.Info.Path), p.Translate("file-action.undo.open")
 	p.clearCaches()
 	p.RedirectFlash(p.urlFor("/removed", ""), flash)
 	return nil

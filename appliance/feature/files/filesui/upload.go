@@ -63,7 +63,7 @@ func (p pathRequest) handleFormUpload() error {
 	}
 	if u.isEmpty() {
 		f := p.NewForm()
-		f.AddError("files", "need.files")
+		f.AddError("files", "required.files")
 		return p.renderFolderPage(f)
 	}
 	return p.redirectToFolder(p.path, u.flashMessage(p))
@@ -231,7 +231,7 @@ func (p pathRequest) handleReplace(f *page.Form) error {
 		info, a, err := p.replaceFile("/"+newPaths[i], "/"+oldPaths[i])
 		t.add(p, info, a, err)
 	}
-	return p.redirectToFolder(p.path, p.bulkResultMessage(t, p.Translate("did.replace", "n", len(t.succeededNames), "name", t.firstName())))
+	return p.redirectToFolder(p.path, p.bulkResultMessage(t, p.Translate("file-action.replace", "n", len(t.succeededNames), "name", t.firstName())))
 }
 
 func (p pathRequest) replaceFile(from, to string) (info space.Info, a space.WriteResult, err error) {

@@ -13,7 +13,7 @@ func TestUpload_KeepsAllFilesWithSameName(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
 	res := b.Upload("/files/ada?do=upload", "files", "photo.jpg", "1", "photo.jpg", "2", "photo.jpg", "3", "photo.jpg", "4")
 	res.WantHTML("@upload.done|n=4", "photo.jpg", "photo (2).jpg", "photo (3).jpg", "photo (4).jpg")
-	res.WantNo("@did.meanwhile~omeone else", "@upload.replace", "@upload.beside")
+	res.WantNo("@file-action.meanwhile~omeone else", "@upload.replace", "@upload.beside")
 	b.Upload("/files/ada?do=upload", "files", "photo.jpg", "3").WantHTML("@upload.same.one|name=photo (3).jpg").WantNo("photo (5).jpg")
 }
 

@@ -126,15 +126,15 @@ func (manager *Manager) RequestRekey(ctx context.Context, user ident.AccountID, 
 	k, _ := s.FindKeeper(user)
 	switch step := k.KeyStatus.Step; {
 	case !manager.isKeeperOfThisBox(s, user):
-		return 0, i18n.Refusal("own-box", "torch.no.own-box")
+		return 0, i18n.Refusal("own-box", "handover.no.own-box")
 	case step == StepKeyValid:
-		return 0, i18n.Refusal("counts", "torch.no.counts")
+		return 0, i18n.Refusal("counts", "handover.no.counts")
 	case step == StepAwaitConfirmation:
 		return 1, nil
 	case step == StepResetPasswordAgain:
-		return 0, i18n.Refusal("set-again", "torch.no.set-again", "name", k.LoginName)
+		return 0, i18n.Refusal("set-again", "handover.no.set-again", "name", k.LoginName)
 	case step == StepProvePresenceAtBox && !present:
-		return 0, i18n.Refusal("own-box", "torch.no.own-box")
+		return 0, i18n.Refusal("own-box", "handover.no.own-box")
 	}
 	key, err := manager.cfg.Authenticator.UnlockPendingKeeperKey(ctx, user, password)
 	if err != nil {

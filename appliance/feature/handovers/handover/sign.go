@@ -13,10 +13,10 @@ import (
 )
 
 // ErrNeedsRekey means that a keeper cannot sign until they have a new key.
-var ErrNeedsRekey = i18n.Refusal("word", "torch.no.word")
+var ErrNeedsRekey = i18n.Refusal("word", "handover.no.word")
 
 func (s State) outdatedBoxesError() error {
-	return i18n.Refusal("old-box", "torch.no.old-box", "boxes", func(tr *i18n.Translator) string { return formatOutdatedBoxes(tr, s.OutdatedBoxes) })
+	return i18n.Refusal("old-box", "handover.no.old-box", "boxes", func(tr *i18n.Translator) string { return formatOutdatedBoxes(tr, s.OutdatedBoxes) })
 }
 
 // stateIfBoxesUpToDate is like [Manager.State] for a caller that wants to change something. It returns an
@@ -41,13 +41,13 @@ func (manager *Manager) OfferBox(ctx context.Context, by ident.AccountID, box id
 	pending, offered := findFirst(s.PendingTransfers, func(m PendingTransfer) bool { return m.Kind == KindHandover && m.keeperChangeBody.Box == box })
 	switch {
 	case !ok || b.Keeper.ID != by:
-		return 0, i18n.Refusal("not-yours", "torch.no.not-yours")
+		return 0, i18n.Refusal("not-yours", "handover.no.not-yours")
 	case to == by:
-		return 0, i18n.Refusal("yours", "torch.no.yours")
+		return 0, i18n.Refusal("yours", "handover.no.yours")
 	case offered && pending.NewKeeper.ID == to: // the request was sent twice
 		return pending.SignaturesNeeded, nil
 	case offered:
-		return 0, i18n.Refusal("offered", "torch.no.offered", "name", pending.NewKeeper.Name)
+		return 0, i18n.Refusal("offered", "handover.no.offered", "name", pending.NewKeeper.Name)
 	}
 	return manager.startTransfer(ctx, s, PendingTransfer{Kind: KindHandover, OldKeeper: b.Keeper}, box, to, by, password)
 }
@@ -65,11 +65,11 @@ func (manager *Manager) ClaimInheritance(ctx context.Context, heir ident.Account
 	case !ok:
 		return 0, circle.ErrBoxNotFound
 	case b.Keeper.ID == heir:
-		return 0, i18n.Refusal("yours", "torch.no.yours")
+		return 0, i18n.Refusal("yours", "handover.no.yours")
 	case claimed && pending.OldKeeper == b.Keeper: // the request was sent twice
 		return pending.SignaturesNeeded, nil
 	case claimed: // allow one inheritance claim per heir; otherwise one user could use up the limit on pending membership changes
-		return 0, i18n.Refusal("claimed", "torch.no.claimed", "name", pending.OldKeeper.Name)
+		return 0, i18n.Refusal("claimed", "handover.no.claimed", "name", pending.OldKeeper.Name)
 	}
 	return manager.startTransfer(ctx, s, PendingTransfer{Kind: KindInheritance, OldKeeper: b.Keeper}, box, heir, heir, password)
 }
@@ -85,9 +85,9 @@ func (manager *Manager) startTransfer(ctx context.Context, s State, m PendingTra
 		case !ok:
 			return circle.ErrAccountNotFound
 		case isKeeper && !v.HasKeeperKey(to):
-			return i18n.Refusal("wordless", "torch.no.wordless", "name", p.Name)
+			return i18n.Refusal("wordless", "handover.no.wordless", "name", p.Name)
 		case len(a.SealedKeeperKey) == 0:
-			return i18n.Refusal("bare", "torch.no.bare", "name", p.Name)
+			return i18n.Refusal("bare", "handover.no.bare", "name", p.Name)
 		}
 		b, _ := v.Roster().Box(box)
 		m.keeperChangeBody = roster.KeeperChangeBody{
@@ -111,11 +111,11 @@ func (manager *Manager) Sign(ctx context.Context, user ident.AccountID, transfer
 	m, ok := s.FindTransfer(transferID)
 	switch {
 	case !ok:
-		return 0, i18n.Refusal("over", "torch.no.over")
+		return 0, i18n.Refusal("over", "handover.no.over")
 	case user == m.PasswordResetHelper.ID && m.Kind == KindRekey:
-		return 0, i18n.Refusal("helper", "torch.no.helper", "name", m.NewKeeper.Name)
+		return 0, i18n.Refusal("helper", "handover.no.helper", "name", m.NewKeeper.Name)
 	case !m.NeedsSignatureFrom(user):
-		return 0, i18n.Refusal("not-asked", "torch.no.not-asked")
+		return 0, i18n.Refusal("not-asked", "handover.no.not-asked")
 	}
 	return manager.submitSignature(ctx, s, m, user, password)
 }
@@ -147,7 +147,7 @@ func (manager *Manager) CheckCanSign(s State, kind TransferKind, user ident.Acco
 	case kind != KindRekey:
 		return ErrNeedsRekey
 	case !manager.isKeeperOfThisBox(s, user):
-		return i18n.Refusal("own-box", "torch.no.own-box")
+		return i18n.Refusal("own-box", "handover.no.own-box")
 	}
 	return nil
 }
@@ -179,7 +179,7 @@ func (manager *Manager) Cancel(ctx context.Context, user ident.AccountID, transf
 	case err != nil || !ok:
 		return err
 	case !s.IsInvolved(m, user):
-		return i18n.Refusal("not-asked", "torch.no.not-asked")
+		return i18n.Refusal("not-asked", "handover.no.not-asked")
 	}
 	return manager.cfg.Circle.CancelPetition(ctx, m.petitionID, user)
 }

@@ -259,6 +259,6 @@ func (s Stats) HasWork() bool { return s.PendingCount+s.MetadataPendingCount > 0
 // SkippedFile names a file that is not imported and gives the reason.
 type SkippedFile struct {
 	Path string `json:"path"`
-	// ReasonKey is the key of a message in package i18n.
+	// ReasonKey is the key of a message. The keys are part of the JSON form, so they must not change.
 	ReasonKey string `json:"why"`
 }

@@ -18,7 +18,7 @@ import (
 func TranslateCount(tr *i18n.Translator, key string, n int, pairs ...any) string {
 	digits := strconv.Itoa(n)
 	for at := len(digits) - 3; at > 0; at -= 3 {
-		digits = digits[:at] + tr.Translate("bring.thousands") + digits[at:]
+		digits = digits[:at] + tr.Translate("import.thousands") + digits[at:]
 	}
 	return tr.Translate(key, append([]any{"n", n, "count", digits}, pairs...)...)
 }
@@ -28,23 +28,23 @@ func TranslateCount(tr *i18n.Translator, key string, n int, pairs ...any) string
 func (s Stats) ContentsMessage(tr *i18n.Translator) string {
 	var what []string
 	if s.PhotoCount > 0 {
-		what = append(what, TranslateCount(tr, "bring.photos", s.PhotoCount))
+		what = append(what, TranslateCount(tr, "import.photos", s.PhotoCount))
 	}
 	if s.VideoCount > 0 {
-		what = append(what, TranslateCount(tr, "bring.films", s.VideoCount))
+		what = append(what, TranslateCount(tr, "import.films", s.VideoCount))
 	}
 	pairs := []any{"what", tr.JoinList(what), "first", s.FirstYear, "last", s.LastYear, "bytes", tr.FormatBytes(s.TotalBytes)}
 	switch {
 	case what == nil && s.WithheldCount > 0:
-		return tr.Translate("bring.found.withheld")
+		return tr.Translate("import.found.withheld")
 	case what == nil:
-		return tr.Translate("bring.found.none")
+		return tr.Translate("import.found.none")
 	case s.FirstYear == 0:
-		return tr.Translate("bring.found", pairs...)
+		return tr.Translate("import.found", pairs...)
 	case s.FirstYear == s.LastYear:
-		return tr.Translate("bring.found.year", pairs...)
+		return tr.Translate("import.found.year", pairs...)
 	}
-	return tr.Translate("bring.found.years", pairs...)
+	return tr.Translate("import.found.years", pairs...)
 }
 
 type countMessage struct {
@@ -65,29 +65,29 @@ func translateCounts(tr *i18n.Translator, all ...countMessage) (lines []string) 
 // PreviewMessages returns the messages, in addition to [Stats.ContentsMessage], that a user sees
 // before confirming the import. They cover missing parts, duplicates, skipped files and free space.
 func (s Stats) PreviewMessages(tr *i18n.Translator) []string {
-	lines := append(s.Warnings(tr), translateCounts(tr, countMessage{"bring.here", s.ExistingCount + s.ImportedCount}, countMessage{"bring.gains", s.MetadataPendingCount}, countMessage{"bring.twice", s.DuplicateCount},
-		countMessage{"bring.unread", s.UnreadableCount}, countMessage{"bring.undated", s.UndatedCount}, countMessage{"bring.left", s.skippedFileCount()},
-		countMessage{"bring.skipped-folders", s.SkippedFolderCount}, countMessage{"bring.will-hide", s.HiddenCount}, countMessage{"bring.will-archive", s.ArchivedCount})...)
+	lines := append(s.Warnings(tr), translateCounts(tr, countMessage{"import.here", s.ExistingCount + s.ImportedCount}, countMessage{"import.gains", s.MetadataPendingCount}, countMessage{"import.twice", s.DuplicateCount},
+		countMessage{"import.unread", s.UnreadableCount}, countMessage{"import.undated", s.UndatedCount}, countMessage{"import.left", s.skippedFileCount()},
+		countMessage{"import.skipped-folders", s.SkippedFolderCount}, countMessage{"import.will-hide", s.HiddenCount}, countMessage{"import.will-archive", s.ArchivedCount})...)
 	switch {
 	case s.ShortfallBytes > 0:
-		return append(lines, tr.Translate("bring.room.lacks", "bytes", tr.FormatBytes(s.ShortfallBytes)))
+		return append(lines, tr.Translate("import.room.lacks", "bytes", tr.FormatBytes(s.ShortfallBytes)))
 	case s.PendingCount > 0:
-		return append(lines, tr.Translate("bring.room"))
+		return append(lines, tr.Translate("import.room"))
 	}
 	return lines
 }
 
 // ResultMessages returns the messages that describe the outcome of the import.
 func (s Stats) ResultMessages(tr *i18n.Translator) []string {
-	return append(s.Warnings(tr), translateCounts(tr, countMessage{"bring.came", s.ImportedCount}, countMessage{"bring.were-here", s.ExistingCount}, countMessage{"bring.gained", s.MetadataUpdatedCount},
-		countMessage{"bring.twice", s.DuplicateCount}, countMessage{"bring.waits", s.PendingCount}, countMessage{"bring.unread", s.UnreadableCount}, countMessage{"bring.undated", s.UndatedCount},
-		countMessage{"bring.described", s.WithAlbumOrCaptionCount}, countMessage{"bring.left", s.skippedFileCount()},
-		countMessage{"bring.skipped-folders", s.SkippedFolderCount}, countMessage{"bring.hidden", s.HiddenCount}, countMessage{"bring.archived", s.ArchivedCount})...)
+	return append(s.Warnings(tr), translateCounts(tr, countMessage{"import.came", s.ImportedCount}, countMessage{"import.were-here", s.ExistingCount}, countMessage{"import.gained", s.MetadataUpdatedCount},
+		countMessage{"import.twice", s.DuplicateCount}, countMessage{"import.waits", s.PendingCount}, countMessage{"import.unread", s.UnreadableCount}, countMessage{"import.undated", s.UndatedCount},
+		countMessage{"import.described", s.WithAlbumOrCaptionCount}, countMessage{"import.left", s.skippedFileCount()},
+		countMessage{"import.skipped-folders", s.SkippedFolderCount}, countMessage{"import.hidden", s.HiddenCount}, countMessage{"import.archived", s.ArchivedCount})...)
 }
 
 // Warnings describes what the export lacks or the circle cannot store yet, and how to get it later.
 func (s Stats) Warnings(tr *i18n.Translator) []string {
-	return append(s.incompleteExportMessages(tr), translateCounts(tr, countMessage{"bring.withheld", s.WithheldCount}, countMessage{"bring.archived-shown", s.ArchivedShownCount})...)
+	return append(s.incompleteExportMessages(tr), translateCounts(tr, countMessage{"import.withheld", s.WithheldCount}, countMessage{"import.archived-shown", s.ArchivedShownCount})...)
 }
 
 func (s Stats) skippedFileCount() int { return s.SkippedCount - s.SkippedFolderCount }
@@ -96,21 +96,21 @@ func (s Stats) skippedFileCount() int { return s.SkippedCount - s.SkippedFolderC
 // the user can do.
 func (s Stats) incompleteExportMessages(tr *i18n.Translator) (lines []string) {
 	if s.MissingPartCount > 0 {
-		lines = append(lines, tr.Translate("bring.missing", "n", s.MissingPartCount, "parts", s.MissingPartNumbers))
+		lines = append(lines, tr.Translate("import.missing", "n", s.MissingPartCount, "parts", s.MissingPartNumbers))
 	}
-	lines = append(lines, translateCounts(tr, countMessage{"bring.no-note", s.MissingSidecarCount}, countMessage{"bring.no-photo", s.OrphanSidecarCount})...)
+	lines = append(lines, translateCounts(tr, countMessage{"import.no-note", s.MissingSidecarCount}, countMessage{"import.no-photo", s.OrphanSidecarCount})...)
 	switch {
 	case s.MissingPartCount > 0:
-		return append(lines, tr.Translate("bring.missing.do"))
+		return append(lines, tr.Translate("import.missing.do"))
 	case s.IsExportIncomplete():
-		return append(lines, tr.Translate("bring.missing.maybe")+" "+tr.Translate("bring.missing.do"))
+		return append(lines, tr.Translate("import.missing.maybe")+" "+tr.Translate("import.missing.do"))
 	}
 	return nil
 }
 
 // ProgressMessage describes how much has been imported so far.
 func (s Stats) ProgressMessage(tr *i18n.Translator) string {
-	return TranslateCount(tr, "bring.far", s.ImportedCount, "all", TranslateCount(tr, "bring.count", s.ImportedCount+s.PendingCount), "done", tr.FormatBytes(s.ImportedBytes), "bytes", tr.FormatBytes(s.ImportedBytes+s.PendingBytes))
+	return TranslateCount(tr, "import.far", s.ImportedCount, "all", TranslateCount(tr, "import.count", s.ImportedCount+s.PendingCount), "done", tr.FormatBytes(s.ImportedBytes), "bytes", tr.FormatBytes(s.ImportedBytes+s.PendingBytes))
 }
 
 // EstimateRemaining estimates the remaining time from the progress made since an earlier snapshot,
@@ -137,17 +137,17 @@ func IsSingleHouse(r status.Report) bool { return len(r.Houses) < 2 }
 // were imported. The argument replicated is true if a second house has everything that was
 // imported.
 func (s Stats) SourceEraseAdvice(tr *i18n.Translator, replicated bool) string {
-	key := "bring.erase"
+	key := "import.erase"
 	switch {
 	case s.HasOmissions() || s.HasWork():
-		return tr.Translate("bring.erase.lacks")
+		return tr.Translate("import.erase.lacks")
 	case !replicated:
-		key = "bring.erase.not-yet"
+		key = "import.erase.not-yet"
 	case s.SkippedCount > 0:
-		key = "bring.erase.photos"
+		key = "import.erase.photos"
 	}
 	if s.TakeoutPartCount > 0 {
-		return tr.Translate("bring.erase.check-parts", "n", s.TakeoutPartCount) + " " + tr.Translate(key)
+		return tr.Translate("import.erase.check-parts", "n", s.TakeoutPartCount) + " " + tr.Translate(key)
 	}
 	return tr.Translate(key)
 }
@@ -160,25 +160,25 @@ func (f SkippedFile) Describe(tr *i18n.Translator) string {
 // SaveReport writes a report on the outcome of the import next to the photos, and returns its path.
 // The title is the display name of the source.
 func (p *Plan) SaveReport(ctx context.Context, store Store, tr *i18n.Translator, title string) (string, error) {
-	head := tr.Translate("bring.report.name", "source", collation.DisplayName(title))
+	head := tr.Translate("import.report.name", "source", collation.DisplayName(title))
 	lines := append([]string{head, "", p.ContentsMessage(tr)}, p.ResultMessages(tr)...)
 	section := func(key string, names []string, all int) {
 		if all > 0 {
 			lines = append(append(lines, "", tr.Translate(key)), names...)
 		}
 		if all > len(names) {
-			lines = append(lines, TranslateCount(tr, "bring.report.more", all-len(names)))
+			lines = append(lines, TranslateCount(tr, "import.report.more", all-len(names)))
 		}
 	}
-	section("bring.report.unread", describeSkipped(tr, p.UnreadableFiles), p.UnreadableCount)
+	section("import.report.unread", describeSkipped(tr, p.UnreadableFiles), p.UnreadableCount)
 	section("bring.why.cannot-hide", p.WithheldPaths, p.WithheldCount)
-	section("bring.report.undated", p.reportLines((*mediaItem).isUndated), p.UndatedCount)
-	section("bring.report.left", describeSkipped(tr, p.SkippedFiles), p.skippedFileCount())
-	section("bring.report.folders", describeSkipped(tr, p.SkippedFolders), p.SkippedFolderCount)
-	section("bring.report.hidden", p.reportLines((*mediaItem).isHidden), p.HiddenCount)
-	section("bring.report.archived", p.reportLines((*mediaItem).isArchived), p.ArchivedCount)
-	section("bring.report.here", p.reportLines(func(it *mediaItem) bool { return it.state == stateAlreadyInStore }), p.ExistingCount)
-	section("bring.report.came", p.reportLines(func(it *mediaItem) bool { return it.state == stateImported }), p.ImportedCount)
+	section("import.report.undated", p.reportLines((*mediaItem).isUndated), p.UndatedCount)
+	section("import.report.left", describeSkipped(tr, p.SkippedFiles), p.skippedFileCount())
+	section("import.report.folders", describeSkipped(tr, p.SkippedFolders), p.SkippedFolderCount)
+	section("import.report.hidden", p.reportLines((*mediaItem).isHidden), p.HiddenCount)
+	section("import.report.archived", p.reportLines((*mediaItem).isArchived), p.ArchivedCount)
+	section("import.report.here", p.reportLines(func(it *mediaItem) bool { return it.state == stateAlreadyInStore }), p.ExistingCount)
+	section("import.report.came", p.reportLines(func(it *mediaItem) bool { return it.state == stateImported }), p.ImportedCount)
 	text := strings.Join(lines, "\r\n") + "\r\n"
 	reportPath, err := store.WriteReport(ctx, p.ImportID, head+".txt", text)
 	if err == nil && p.HiddenCount > 0 { // the report names the hidden photos
@@ -210,18 +210,18 @@ func FinishTimeMessage(tr *i18n.Translator, now time.Time, remaining time.Durati
 	end := now.Add(remaining)
 	switch {
 	case remaining < time.Minute:
-		return tr.Translate("bring.ready.soon")
+		return tr.Translate("import.ready.soon")
 	case remaining < time.Hour:
-		return tr.Translate("bring.ready.in", "span", tr.FormatDuration(remaining))
+		return tr.Translate("import.ready.in", "span", tr.FormatDuration(remaining))
 	case remaining < 24*time.Hour:
-		return tr.Translate("bring.ready.at", "when", tr.FormatRelativeTime(end.Round(15*time.Minute), now))
+		return tr.Translate("import.ready.at", "when", tr.FormatRelativeTime(end.Round(15*time.Minute), now))
 	}
-	return tr.Translate("bring.ready.day", "day", tr.FormatDate(end))
+	return tr.Translate("import.ready.day", "day", tr.FormatDate(end))
 }
 
 // Describe returns the messages that describe what was undone.
 func (u UndoResult) Describe(tr *i18n.Translator) []string {
-	return append([]string{TranslateCount(tr, "bring.undone", u.RemovedFileCount)}, translateCounts(tr, countMessage{"bring.undone.changed", u.ModifiedSinceImportCount})...)
+	return append([]string{TranslateCount(tr, "import.undone", u.RemovedFileCount)}, translateCounts(tr, countMessage{"import.undone.changed", u.ModifiedSinceImportCount})...)
 }
 
 var takeoutNamePattern = regexp.MustCompile(`^takeout-(\d{4})(\d\d)(\d\d)T\d{6}Z$`)

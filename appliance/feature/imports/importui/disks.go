@@ -112,11 +112,11 @@ func unreadableReason(q *page.Request, v removable.Volume) string {
 	case v.IsFileSystemSupported:
 		return ""
 	case v.FileSystem == removable.UnknownFileSystem:
-		return q.Translate("bring.disk.unknown")
+		return q.Translate("import.disk.unknown")
 	case v.FileSystem == removable.Encrypted:
-		return q.Translate("bring.disk.locked")
+		return q.Translate("import.disk.locked")
 	}
-	return q.Translate("bring.disk.format", "format", string(v.FileSystem))
+	return q.Translate("import.disk.format", "format", string(v.FileSystem))
 }
 
 func (p *Pages) handleLiveDisks(q *page.Request) error {
@@ -129,7 +129,7 @@ func (p *Pages) handleLiveDisks(q *page.Request) error {
 func (p *Pages) handleLendDisk(q *page.Request, f *page.Form) error {
 	v, ok := p.findReadableVolume(q, f.Get("disk"))
 	if !ok {
-		return redirectToImportPage(q, false, "bring.disk.gone")
+		return redirectToImportPage(q, false, "import.disk.gone")
 	}
 	to := ident.AccountID(f.Get("to"))
 	if before := p.diskLoans.currentBorrower(v.ID, q.MonotonicNow()); before != to {

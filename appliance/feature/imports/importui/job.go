@@ -44,9 +44,9 @@ func (p *Pages) newJobView(q *page.Request, job jobs.Job) jobView {
 	}
 	switch w, t := q.Translator, job.Stats; job.Stage {
 	case jobs.StageScanning:
-		v.Heading, v.LeadText = q.Translate("bring.looking"), importer.TranslateCount(w, "bring.looked", t.ScannedCount)
+		v.Heading, v.LeadText = q.Translate("import.looking"), importer.TranslateCount(w, "import.looked", t.ScannedCount)
 	case jobs.StageScanFailed:
-		v.Heading, v.LeadText = q.Translate("bring.failed"), jobErrorText(q, job)
+		v.Heading, v.LeadText = q.Translate("import.failed"), jobErrorText(q, job)
 	case jobs.StageAwaitingConfirmation:
 		v.Heading, v.DetailLines, v.UnreadableFileLines = t.ContentsMessage(w), t.PreviewMessages(w), describeUnreadableFiles(q, job)
 		if p.DescribeUploadReaders != nil {
@@ -55,22 +55,22 @@ func (p *Pages) newJobView(q *page.Request, job jobs.Job) jobView {
 	case jobs.StageCopying, jobs.StageOutOfDiskSpace, jobs.StageDiskUnplugged, jobs.StageWaitingToRetry:
 		v.describeCopying(q)
 		if r, err := p.Status.Report(q.R.Context()); err == nil && importer.IsSingleHouse(r) {
-			v.Steps[1] = progressStep{Text: q.Translate("bring.step.alone")}
+			v.Steps[1] = progressStep{Text: q.Translate("import.step.alone")}
 		}
 	case jobs.StageStopped:
-		v.Heading, v.LeadText, v.DetailLines = q.Translate("bring.stopped"), t.ProgressMessage(w), []string{q.Translate("bring.stopped.text")}
+		v.Heading, v.LeadText, v.DetailLines = q.Translate("import.stopped"), t.ProgressMessage(w), []string{q.Translate("import.stopped.text")}
 	case jobs.StageDone:
 		p.describeFinished(q, &v)
 	case jobs.StageUndoing:
-		v.Heading, v.LeadText = q.Translate("bring.undoing"), job.UndoResult.Describe(w)[0]
+		v.Heading, v.LeadText = q.Translate("import.undoing"), job.UndoResult.Describe(w)[0]
 		if job.Err != nil {
-			v.DetailLines = []string{jobErrorText(q, job), q.Translate("bring.paused.text")}
+			v.DetailLines = []string{jobErrorText(q, job), q.Translate("import.paused.text")}
 		}
 	case jobs.StageUndone:
-		v.Heading, v.DetailLines = q.Translate("bring.undone.head"), job.UndoResult.Describe(w)
+		v.Heading, v.DetailLines = q.Translate("import.undone.head"), job.UndoResult.Describe(w)
 	}
 	if job.IsQueued {
-		v.LeadText = q.Translate("bring.queued")
+		v.LeadText = q.Translate("import.queued")
 	}
 	return v
 }
@@ -80,7 +80,7 @@ func describeUnreadableFiles(q *page.Request, job jobs.Job) (lines []string) {
 		lines = append(lines, m.Describe(q.Translator))
 	}
 	if more := job.Stats.UnreadableCount - len(lines); more > 0 {
-		lines = append(lines, importer.TranslateCount(q.Translator, "bring.report.more", more))
+		lines = append(lines, importer.TranslateCount(q.Translator, "import.report.more", more))
 	}
 	return lines
 }
@@ -90,58 +90,58 @@ func jobErrorText(q *page.Request, job jobs.Job) string {
 	case job.Err == nil: // the job failed before a restart, and its error was not stored
 		return ""
 	case errors.Is(job.Err, importer.ErrSourceGone):
-		return q.Translate("bring.disk.gone")
+		return q.Translate("import.disk.gone")
 	case errors.Is(job.Err, importer.ErrTooManyPhotos):
-		return importer.TranslateCount(q.Translator, "bring.too-many", importer.MaxPhotosPerImport)
+		return importer.TranslateCount(q.Translator, "import.too-many", importer.MaxPhotosPerImport)
 	case errors.Is(job.Err, jobs.ErrDiskUnreadable):
-		return q.Translate("bring.disk.damaged")
+		return q.Translate("import.disk.damaged")
 	}
 	return space.ExplainErrorIn(q.Translator, job.Err).Problem
 }
 
 func (v *jobView) describeCopying(q *page.Request) {
-	v.Heading, v.LeadText, v.ShowProgress = q.Translate("bring.copying"), v.Stats.ProgressMessage(q.Translator), true
-	first := progressStep{"now", q.Translate("bring.step.here"), q.Translate("bring.goes-on")}
+	v.Heading, v.LeadText, v.ShowProgress = q.Translate("import.copying"), v.Stats.ProgressMessage(q.Translator), true
+	first := progressStep{"now", q.Translate("import.step.here"), q.Translate("import.goes-on")}
 	switch {
 	case v.IsComparingWithImported:
-		v.DetailLines = []string{q.Translate("bring.comparing")}
+		v.DetailLines = []string{q.Translate("import.comparing")}
 	case v.Stage == jobs.StageOutOfDiskSpace:
-		v.Heading, v.DetailLines = q.Translate("bring.full"), []string{q.Translate("bring.full.text", "bytes", q.Translator.FormatBytes(v.Stats.ShortfallBytes))}
+		v.Heading, v.DetailLines = q.Translate("import.full"), []string{q.Translate("import.full.text", "bytes", q.Translator.FormatBytes(v.Stats.ShortfallBytes))}
 	case v.Stage == jobs.StageDiskUnplugged:
-		v.Heading, v.DetailLines = q.Translate("bring.gone"), []string{q.Translate("bring.gone.text")}
+		v.Heading, v.DetailLines = q.Translate("import.gone"), []string{q.Translate("import.gone.text")}
 	case v.Stage == jobs.StageWaitingToRetry:
-		v.Heading, v.DetailLines = q.Translate("bring.paused"), []string{jobErrorText(q, v.Job), q.Translate("bring.paused.text")}
+		v.Heading, v.DetailLines = q.Translate("import.paused"), []string{jobErrorText(q, v.Job), q.Translate("import.paused.text")}
 	case v.TimeRemaining > 0:
 		first.Text = importer.FinishTimeMessage(q.Translator, q.Now(), v.TimeRemaining)
 	}
-	second := progressStep{Text: q.Translate("bring.step.second")}
+	second := progressStep{Text: q.Translate("import.step.second")}
 	if v.DiskID != "" {
-		first.Detail += " " + q.Translate("bring.plugged")
-		second.Detail = q.Translate("bring.step.then")
+		first.Detail += " " + q.Translate("import.plugged")
+		second.Detail = q.Translate("import.step.then")
 	}
 	v.Steps = []progressStep{first, second}
 }
 
 func (p *Pages) describeFinished(q *page.Request, v *jobView) {
-	v.Heading, v.DetailLines, v.UnreadableFileLines = q.Translate("bring.done"), v.Stats.ResultMessages(q.Translator), describeUnreadableFiles(q, v.Job)
+	v.Heading, v.DetailLines, v.UnreadableFileLines = q.Translate("import.done"), v.Stats.ResultMessages(q.Translator), describeUnreadableFiles(q, v.Job)
 	if v.Stats.UnreadableCount > 0 {
-		v.Heading = q.Translate("bring.done.but")
+		v.Heading = q.Translate("import.done.but")
 	} else if v.Stats.HasOmissions() {
-		v.Heading = q.Translate("bring.done.part")
+		v.Heading = q.Translate("import.done.part")
 	}
 	if v.ReportPath != "" {
 		v.ReportURL = fileURL(q, v.ReportPath)
 	}
-	first, second := progressStep{State: "done", Text: q.Translate("bring.step.here.done")}, progressStep{State: "now", Text: q.Translate("bring.step.second")}
+	first, second := progressStep{State: "done", Text: q.Translate("import.step.here.done")}, progressStep{State: "now", Text: q.Translate("import.step.second")}
 	if v.DiskID != "" {
-		first.Detail = q.Translate("bring.unplug")
+		first.Detail = q.Translate("import.unplug")
 	}
 	r, err := p.Status.Report(q.R.Context())
 	safe := err == nil && importer.IsSpaceReplicated(r, q.UserSession.LoginName)
 	if safe {
-		second = progressStep{State: "done", Text: q.Translate("bring.step.second.done")}
+		second = progressStep{State: "done", Text: q.Translate("import.step.second.done")}
 	} else if err == nil && importer.IsSingleHouse(r) {
-		second = progressStep{Text: q.Translate("bring.step.alone")}
+		second = progressStep{Text: q.Translate("import.step.alone")}
 	} else if err == nil {
 		second.Detail = replicationStatusText(r.SummaryFor(q.Translator, q.UserSession.LoginName, q.IsKeeper()))
 	}
@@ -173,9 +173,9 @@ func zipRemovalOffer(q *page.Request, zips []space.Info, skipped int) string {
 	for _, zip := range zips {
 		size += zip.Size
 	}
-	text := q.Translate("bring.zips", "n", len(zips), "bytes", q.Translator.FormatBytes(size))
+	text := q.Translate("import.zips", "n", len(zips), "bytes", q.Translator.FormatBytes(size))
 	if skipped > 0 {
-		text += " " + q.Translate("bring.zips.left")
+		text += " " + q.Translate("import.zips.left")
 	}
 	return text
 }

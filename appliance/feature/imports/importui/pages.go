@@ -77,7 +77,7 @@ func newJobRequest(q *page.Request, title string) jobs.Request {
 }
 
 func newPage(q *page.Request, body any) page.Page {
-	return page.Page{Title: q.Translate("bring.title"), ActiveTab: "photos", ExtraStylesheet: "bring.css", Body: body}
+	return page.Page{Title: q.Translate("import.title"), ActiveTab: "photos", ExtraStylesheet: "bring.css", Body: body}
 }
 
 // handleImportPage shows the user's current import. If there is none to show, it shows the list of
@@ -119,11 +119,11 @@ func (p *Pages) handleScan(q *page.Request, f *page.Form) error {
 	if id := f.Get("disk"); id != "" {
 		v, ok := p.findReadableVolume(q, id)
 		if !ok {
-			return redirectToImportPage(q, false, "bring.disk.gone")
+			return redirectToImportPage(q, false, "import.disk.gone")
 		}
 		o := newJobRequest(q, v.Name)
 		o.DiskID = id
-		return redirectToImportPage(q, p.Jobs.StartScan(o), "bring.busy")
+		return redirectToImportPage(q, p.Jobs.StartScan(o), "import.busy")
 	}
 	files, err := p.userFS(q)
 	if err != nil {
@@ -135,7 +135,7 @@ func (p *Pages) handleScan(q *page.Request, f *page.Form) error {
 	}
 	o := newJobRequest(q, s.Title)
 	o.SourcePaths = s.Paths
-	return redirectToImportPage(q, p.Jobs.StartScan(o), "bring.busy")
+	return redirectToImportPage(q, p.Jobs.StartScan(o), "import.busy")
 }
 
 // handleConfirm starts or resumes copying after the user has confirmed the import.
@@ -145,9 +145,9 @@ func (p *Pages) handleConfirm(q *page.Request, f *page.Form) error {
 		return redirectToImportPage(q, true, "")
 	}
 	if _, ok := p.findReadableVolume(q, job.DiskID); job.DiskID != "" && !ok {
-		return redirectToImportPage(q, false, "bring.disk.gone")
+		return redirectToImportPage(q, false, "import.disk.gone")
 	}
-	return redirectToImportPage(q, p.Jobs.StartOrResumeCopy(q.UserSession.Account, importer.ID(f.Get("id"))), "bring.stale")
+	return redirectToImportPage(q, p.Jobs.StartOrResumeCopy(q.UserSession.Account, importer.ID(f.Get("id"))), "import.stale")
 }
 
 func (p *Pages) handleStop(q *page.Request) error {
@@ -179,14 +179,14 @@ func (p *Pages) handleRemoveZips(q *page.Request) error {
 	job, _ := p.Jobs.JobForUser(q.UserSession.Account)
 	zips := p.deletableSourceArchives(q, job)
 	if len(zips) == 0 {
-		return redirectToImportPage(q, false, "bring.stale")
+		return redirectToImportPage(q, false, "import.stale")
 	}
 	for _, zip := range zips {
 		if _, err := files.Remove(q.R.Context(), zip.Path, space.WriteOptions{IfMatch: []string{zip.ETag()}}); err != nil && !errors.Is(err, space.ErrNotFound) {
 			return err
 		}
 	}
-	q.RedirectFlash(basePath, page.Flash{Text: q.Translate("bring.zips.removed", "n", len(zips)), Link: "/removed/" + q.UserSession.LoginName, LinkText: q.Translate("files.removed")})
+	q.RedirectFlash(basePath, page.Flash{Text: q.Translate("import.zips.removed", "n", len(zips)), Link: "/removed/" + q.UserSession.LoginName, LinkText: q.Translate("files.removed")})
 	return nil
 }
 
@@ -195,7 +195,7 @@ func (p *Pages) handleRemoveZips(q *page.Request) error {
 func (p *Pages) lookupRequestedImport(q *page.Request) (id importer.ID, title string, _ error) {
 	id = importer.ID(q.R.PathValue("id"))
 	if job, ok := p.Jobs.JobForUser(q.UserSession.Account); ok && job.Stats.ImportID == id {
-		return id, q.Translate("bring.report.name", "source", job.SourceTitle), nil
+		return id, q.Translate("import.report.name", "source", job.SourceTitle), nil
 	}
 	files, err := p.userFS(q)
 	if err != nil {
@@ -225,5 +225,5 @@ func (p *Pages) handleUndo(q *page.Request) error {
 	if err != nil {
 		return err
 	}
-	return redirectToImportPage(q, p.Jobs.StartUndo(newJobRequest(q, ""), id), "bring.busy")
+	return redirectToImportPage(q, p.Jobs.StartUndo(newJobRequest(q, ""), id), "import.busy")
 }

@@ -33,11 +33,11 @@ import (
 
 // Errors that prevent a drill (a simulated outage of one house) from starting.
 var (
-	ErrOnlyOneHouse   = i18n.Conflict("one-house", "said.one-house")
-	ErrOwnHouse       = i18n.Conflict("own-house", "said.own-house")
-	ErrHouseNotFound  = i18n.Conflict("no-house", "said.no-house")
-	ErrCircleDegraded = i18n.Conflict("not-whole", "said.not-whole")
-	ErrAlreadyRunning = i18n.Conflict("drill-runs", "said.drill-runs")
+	ErrOnlyOneHouse   = i18n.Conflict("one-house", "refusal.one-house")
+	ErrOwnHouse       = i18n.Conflict("own-house", "refusal.own-house")
+	ErrHouseNotFound  = i18n.Conflict("no-house", "refusal.no-house")
+	ErrCircleDegraded = i18n.Conflict("not-whole", "refusal.not-whole")
+	ErrAlreadyRunning = i18n.Conflict("drill-runs", "refusal.drill-runs")
 )
 
 // RefusedError means that a box of the target house did not agree to simulate an outage.

@@ -9,7 +9,7 @@ import (
 
 // Unwrap returns the message for the user.
 func (e *RefusedError) Unwrap() error {
-	return i18n.Conflict("drill-refused", "said.drill-refused."+e.Reason.messageKey(), "box", e.BoxName)
+	return i18n.Conflict("drill-refused", "refusal.drill-refused."+e.Reason.messageKey(), "box", e.BoxName)
 }
 
 // messageKey returns the suffix of the translation key for the message that explains the refusal r

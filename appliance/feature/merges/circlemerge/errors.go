@@ -51,12 +51,12 @@ func (e *RefusedError) Error() string { return "the circles do not join: " + e.R
 
 // Unwrap returns the message for the user.
 func (e *RefusedError) Unwrap() error {
-	key := "marry.no." + e.ReasonCode
+	key := "merge.no." + e.ReasonCode
 	if e.ReasonCode == ReasonRemoteOutdated && len(e.OutdatedBoxes) == 0 {
 		key += ".unnamed"
 	}
 	if !i18n.English().HasMessage(key) {
-		key = "marry.no.other"
+		key = "merge.no.other"
 	}
 	return i18n.Refusal(e.ReasonCode, key, "places", e.formatOutdatedBoxes, "most", circle.MaxUsers)
 }

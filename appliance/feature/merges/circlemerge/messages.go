@@ -32,12 +32,12 @@ func (r *Coordinator) DescribePreview(w *i18n.Translator, o circlestate.MergePre
 		users := slices.DeleteFunc(v.Accounts(), func(a circlestate.Account) bool { return a.IsRemoved })
 		b = PreviewText{
 			TargetCircleName:        o.InvitingCircleName,
-			Heading:                 w.Translate("marry.head", "ours", mine.Name(), "theirs", o.InvitingCircleName),
-			TargetCircleDescription: w.Translate("marry.there", "theirs", o.InvitingCircleName, "n", o.InvitingCircleUserCount, "houses", w.JoinList(o.InvitingCircleHouses)),
+			Heading:                 w.Translate("merge.head", "ours", mine.Name(), "theirs", o.InvitingCircleName),
+			TargetCircleDescription: w.Translate("merge.there", "theirs", o.InvitingCircleName, "n", o.InvitingCircleUserCount, "houses", w.JoinList(o.InvitingCircleHouses)),
 			Effects: []string{
-				w.Translate("marry.name", "ours", mine.Name(), "theirs", o.InvitingCircleName),
-				w.Translate("marry.comes", "people", w.JoinList(sortedFullNames(users))),
-				w.Translate("marry.read", "keepers", w.JoinList(o.InvitingCircleKeepers)),
+				w.Translate("merge.name", "ours", mine.Name(), "theirs", o.InvitingCircleName),
+				w.Translate("merge.comes", "people", w.JoinList(sortedFullNames(users))),
+				w.Translate("merge.read", "keepers", w.JoinList(o.InvitingCircleKeepers)),
 			},
 			NameChanges:    slices.Concat(loginChangeLines(w, v, o.RenamedLogins), describeRenames(w, mine, o), spaceRenameLines(w, v, o)),
 			NotTransferred: r.notTransferredLines(w, v, users),
@@ -46,7 +46,7 @@ func (r *Coordinator) DescribePreview(w *i18n.Translator, o circlestate.MergePre
 		e, _ := v.PendingMerge()
 		others := slices.DeleteFunc(e.BoxesWithoutConsent(mine), func(b roster.Box) bool { return b.KeeperID == reader })
 		if len(others) > 0 {
-			b.OtherApproversSentence = w.Translate("marry.asked", "keepers", w.JoinList(keeperNames(v, others)))
+			b.OtherApproversSentence = w.Translate("merge.asked", "keepers", w.JoinList(keeperNames(v, others)))
 		}
 		return nil
 	})
@@ -60,11 +60,11 @@ func describeMergeAfterSplit(w *i18n.Translator, o circlestate.MergePreview, lev
 	if o.CommonSpaceCount == 0 {
 		return nil
 	}
-	access := w.Translate("marry.twins.access")
+	access := w.Translate("merge.twins.access")
 	if level < circlestate.ThreeWayMergeMinFormatLevel {
-		access = w.Translate("marry.twins.outdated")
+		access = w.Translate("merge.twins.outdated")
 	}
-	return []string{w.Translate("marry.twins"), w.Translate("marry.twins.removed"), access, w.Translate("marry.twins.sides")}
+	return []string{w.Translate("merge.twins"), w.Translate("merge.twins.removed"), access, w.Translate("merge.twins.sides")}
 }
 
 func sortedFullNames(users []circlestate.Account) (names []string) {
@@ -84,7 +84,7 @@ func keeperNames(v circlestate.View, boxes []roster.Box) []string {
 func loginChangeLines(w *i18n.Translator, v circlestate.View, logins []circlestate.RenamedLogin) (lines []string) {
 	for _, l := range logins {
 		a, _ := v.Account(l.Account)
-		lines = append(lines, w.Translate("marry.login", "name", account.FullName(a), "was", l.OldName, "now", l.NewName))
+		lines = append(lines, w.Translate("merge.login", "name", account.FullName(a), "was", l.OldName, "now", l.NewName))
 	}
 	return lines
 }
@@ -93,11 +93,11 @@ func describeRenames(w *i18n.Translator, mine *roster.State, o circlestate.Merge
 	for _, b := range mine.ActiveBoxes() {
 		h, _ := mine.House(b.House)
 		planned := o.JoiningBox(b.ID)
-		if line := w.Translate("marry.house", "was", h.Name, "now", planned.HouseName); planned.Box != "" && planned.HouseName != h.Name && !slices.Contains(lines, line) {
+		if line := w.Translate("merge.house", "was", h.Name, "now", planned.HouseName); planned.Box != "" && planned.HouseName != h.Name && !slices.Contains(lines, line) {
 			lines = append(lines, line)
 		}
 		if planned.Box != "" && planned.Name != b.Name && (planned.Name != planned.HouseName || b.Name != h.Name) {
-			lines = append(lines, w.Translate("marry.box", "was", b.Name, "now", planned.Name))
+			lines = append(lines, w.Translate("merge.box", "was", b.Name, "now", planned.Name))
 		}
 	}
 	return lines
@@ -114,15 +114,15 @@ func spaceRenameLines(w *i18n.Translator, v circlestate.View, o circlestate.Merg
 		case v.FormatLevel() < circlestate.ThreeWayMergeMinFormatLevel:
 			atRisk = append(atRisk, s.Name)
 		case i >= 0 && s.IsService():
-			lines = append(lines, w.Translate("marry.service", "was", s.Name, "now", o.RenamedSpaces[i].NewName))
+			lines = append(lines, w.Translate("merge.service", "was", s.Name, "now", o.RenamedSpaces[i].NewName))
 		case i >= 0 && s.Bucket != nil:
-			lines = append(lines, w.Translate("marry.bucket", "was", s.Name, "now", o.RenamedSpaces[i].NewName))
+			lines = append(lines, w.Translate("merge.bucket", "was", s.Name, "now", o.RenamedSpaces[i].NewName))
 		case i >= 0:
-			lines = append(lines, w.Translate("marry.site", "was", s.Name, "now", o.RenamedSpaces[i].NewName))
+			lines = append(lines, w.Translate("merge.site", "was", s.Name, "now", o.RenamedSpaces[i].NewName))
 		}
 	}
 	if len(atRisk) > 0 {
-		lines = append(lines, w.Translate("marry.maybe-renamed", "names", w.JoinList(slices.Sorted(slices.Values(atRisk)))))
+		lines = append(lines, w.Translate("merge.maybe-renamed", "names", w.JoinList(slices.Sorted(slices.Values(atRisk)))))
 	}
 	return lines
 }
@@ -131,21 +131,21 @@ func spaceRenameLines(w *i18n.Translator, v circlestate.View, o circlestate.Merg
 func (r *Coordinator) notTransferredLines(w *i18n.Translator, v circlestate.View, users []circlestate.Account) (lines []string) {
 	name := r.cfg.PublicName()
 	if name != "" {
-		lines = append(lines, w.Translate("marry.left.name", "name", name))
+		lines = append(lines, w.Translate("merge.left.name", "name", name))
 	}
 	if name != "" && slices.ContainsFunc(v.Spaces(), func(s circlestate.Space) bool { return len(v.ShareLinks(s.ID)) > 0 }) {
-		lines = append(lines, w.Translate("marry.left.links"))
+		lines = append(lines, w.Translate("merge.left.links"))
 	}
 	if with := slices.DeleteFunc(slices.Clone(users), func(a circlestate.Account) bool { return len(a.Passkeys) == 0 }); len(with) > 0 {
-		lines = append(lines, w.Translate("marry.left.passkeys", "people", w.JoinList(sortedFullNames(with))))
+		lines = append(lines, w.Translate("merge.left.passkeys", "people", w.JoinList(sortedFullNames(with))))
 	}
 	if r.cfg.HasBackups() {
-		lines = append(lines, w.Translate("marry.left.backups"))
+		lines = append(lines, w.Translate("merge.left.backups"))
 	}
 	if r.cfg.HasRentedRelay() {
-		lines = append(lines, w.Translate("marry.left.relay"))
+		lines = append(lines, w.Translate("merge.left.relay"))
 	}
-	return append(lines, w.Translate("marry.left.rest"))
+	return append(lines, w.Translate("merge.left.rest"))
 }
 
 // Describe describes a circle that asks to merge into this one, for the keeper who has to approve
@@ -158,31 +158,31 @@ func (c ApplicantCircle) Describe(w *i18n.Translator) (heading string, lines []s
 		}
 	}
 	lines = []string{
-		w.Translate("marry.suitor.who", "name", c.ProposerName, "people", w.JoinList(c.UserNames), "houses", w.JoinList(houses)),
-		w.Translate("marry.suitor.name", "ours", c.Preview.InvitingCircleName),
-		w.Translate("marry.suitor.read", "keepers", w.JoinList(c.KeeperNames)),
+		w.Translate("merge.suitor.who", "name", c.ProposerName, "people", w.JoinList(c.UserNames), "houses", w.JoinList(houses)),
+		w.Translate("merge.suitor.name", "ours", c.Preview.InvitingCircleName),
+		w.Translate("merge.suitor.read", "keepers", w.JoinList(c.KeeperNames)),
 	}
 	for _, l := range c.Preview.RenamedLogins {
-		lines = append(lines, w.Translate("marry.suitor.login", "was", l.OldName, "now", l.NewName))
+		lines = append(lines, w.Translate("merge.suitor.login", "was", l.OldName, "now", l.NewName))
 	}
-	return w.Translate("marry.suitor", "theirs", c.CircleName), append(lines, describeMergeAfterSplit(w, c.Preview, c.formatLevel)...)
+	return w.Translate("merge.suitor", "theirs", c.CircleName), append(lines, describeMergeAfterSplit(w, c.Preview, c.formatLevel)...)
 }
 
 // DescribeStatus describes the status of a merge for the user whose account is reader. It returns a
 // heading and a list of sentences, which are both empty in [StageNone].
 func (r *Coordinator) DescribeStatus(w *i18n.Translator, s Status, reader ident.AccountID) (heading string, lines []string) {
 	if b := s.PendingRejoin; b != nil {
-		return w.Translate("marry.behind", "theirs", b.CircleName), []string{w.Translate("marry.behind.text", "place", w.FormatBoxAndHouse(b.ApprovingBoxName, b.ApprovingHouseName))}
+		return w.Translate("merge.behind", "theirs", b.CircleName), []string{w.Translate("merge.behind.text", "place", w.FormatBoxAndHouse(b.ApprovingBoxName, b.ApprovingHouseName))}
 	}
 	_ = r.readState(func(v circlestate.View) error { // a box without a circle is in StageNone
 		heading, lines = r.describeStage(w, v, s, reader)
 		return nil
 	})
 	if s.IsInviterOffline && s.Stage != StageCancelled {
-		lines = append(lines, w.Translate("marry.away"))
+		lines = append(lines, w.Translate("merge.away"))
 	}
 	if s.IsTransferStalled {
-		lines = append(lines, w.Translate("marry.stuck"))
+		lines = append(lines, w.Translate("merge.stuck"))
 	}
 	return heading, lines
 }
@@ -192,34 +192,34 @@ func (r *Coordinator) describeStage(w *i18n.Translator, v circlestate.View, s St
 	names := []any{"ours", mine.Name(), "theirs", e.Preview.InvitingCircleName}
 	switch s.Stage {
 	case StageAwaitingInviterApproval:
-		lines = []string{w.Translate("marry.asking.text", names...)}
+		lines = []string{w.Translate("merge.asking.text", names...)}
 	case StageAwaitingOwnKeepersConsent:
-		lines = []string{w.Translate("marry.agreeing.text", names...)}
+		lines = []string{w.Translate("merge.agreeing.text", names...)}
 	case StageTransferring:
-		return w.Translate("marry.moving", names...), []string{w.Translate("marry.moving.text")}
+		return w.Translate("merge.moving", names...), []string{w.Translate("merge.moving.text")}
 	case StageCancelled:
 		line := usererror.From(s.CancellationReason).Translate(w)
 		if by, ok := v.Account(e.StartedOrCancelledBy); ok {
-			line = w.Translate("marry.off.by", "name", account.FullName(by))
+			line = w.Translate("merge.off.by", "name", account.FullName(by))
 		}
-		return w.Translate("marry.off", names...), []string{line}
+		return w.Translate("merge.off", names...), []string{line}
 	case StageMerged:
 		own := slices.DeleteFunc(slices.Clone(s.CompletedMerge.RenamedLogins), func(l circlestate.RenamedLogin) bool { return l.Account != reader })
-		lines = []string{w.Translate("marry.done.text", "was", s.CompletedMerge.JoinedCircleName)}
+		lines = []string{w.Translate("merge.done.text", "was", s.CompletedMerge.JoinedCircleName)}
 		for _, l := range own {
-			lines = append(lines, w.Translate("marry.yours.text", "was", l.OldName, "now", l.NewName))
+			lines = append(lines, w.Translate("merge.yours.text", "was", l.OldName, "now", l.NewName))
 		}
-		return w.Translate("marry.done", "ours", mine.Name()), lines
+		return w.Translate("merge.done", "ours", mine.Name()), lines
 	default:
 		return "", nil
 	}
 	if len(s.BoxesAwaitingConsent) > 0 {
-		lines = append(lines, w.Translate("marry.asked", "keepers", w.JoinList(keeperNames(v, s.BoxesAwaitingConsent))))
+		lines = append(lines, w.Translate("merge.asked", "keepers", w.JoinList(keeperNames(v, s.BoxesAwaitingConsent))))
 	} else if by, _ := mine.Box(e.ContactBox); e.ContactBox != r.localBoxID {
 		house, _ := mine.House(by.House)
-		lines = append(lines, w.Translate("marry.by", "place", w.FormatBoxAndHouse(by.Name, house.Name)))
+		lines = append(lines, w.Translate("merge.by", "place", w.FormatBoxAndHouse(by.Name, house.Name)))
 	}
-	return w.Translate("marry.head", names...), lines
+	return w.Translate("merge.head", names...), lines
 }
 
 // RecentLoginChange returns the new login name that a user got in a recent merge because the old

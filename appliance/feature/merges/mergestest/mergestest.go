@@ -18,10 +18,10 @@ import (
 func RequestMerge(w *appliancetest.Env, applicant, target *appliancetest.Box, invite, answer string) {
 	w.T.Helper()
 	applicantKeeper, targetKeeper := applicant.LoggedInBrowser(applicant.KeeperLogin), target.LoggedInBrowser(target.KeeperLogin)
-	applicantKeeper.PostForm("/circle/join/ask", "ticket", invite, "password", appliancetest.PasswordFor(applicant.KeeperLogin)).WantText("@marry.asking.text")
+	applicantKeeper.PostForm("/circle/join/ask", "ticket", invite, "password", appliancetest.PasswordFor(applicant.KeeperLogin)).WantText("@merge.asking.text")
 	pictures := regexp.MustCompile(`<ol class="pictures">.*</ol>`)
 	applicantPictures := pictures.FindString(applicantKeeper.WaitForText("/circle/joining", "@joining.wait.text").Body)
-	targetKeeper.Get("/").WantText("@marry.suitor")
+	targetKeeper.Get("/").WantText("@merge.suitor")
 	targetPage := targetKeeper.Get("/invite/box").WantText("Keepers can read all files of both circles. Keepers in their circle: ", "The person "+applicant.KeeperLogin)
 	if pictures.FindString(targetPage.Body) != applicantPictures {
 		w.T.Errorf("other pictures at %s than %s", target.Name, applicantPictures)

@@ -40,7 +40,7 @@ func (v *request) handleBulkAction(f *page.Form) (err error) {
 	case action == "undo-move":
 		return v.undoMove(o, f, back)
 	case len(list) == 0:
-		v.RedirectFlash(back, page.Flash{IsError: true, Text: v.Translate("several.none")})
+		v.RedirectFlash(back, page.Flash{IsError: true, Text: v.Translate("selection.none")})
 		return nil
 	case action == "like" && v.album == nil:
 		return v.toggleFavourites(list, back)
@@ -163,7 +163,7 @@ func (r *removalResult) flashMessage(v *request, text string, n int, back string
 		flash.Details = append(r.failureMessages[:maxListedFailures], v.Translate("photos.select.more-failed", "n", more))
 	}
 	if n == 0 {
-		flash.Text = v.Translate("several.failed")
+		flash.Text = v.Translate("selection.failed")
 	}
 	if len(r.removedNodeIDs) > 0 {
 		flash.SetUndo(v.bulkActionURL(), v.Translate("undo"), "what", "undo", "node", strings.Join(r.removedNodeIDs, " "), "count", strconv.Itoa(n), "back", back)
@@ -230,7 +230,7 @@ func (v *request) undoRemoval(f *page.Form, back string) error {
 			return err
 		}
 	}
-	text := v.Translate("did.nothing")
+	text := v.Translate("file-action.nothing")
 	if count, err := strconv.Atoi(f.Get("count")); err == nil && restored > 0 {
 		text = v.Translate("photos.undone", "n", min(max(count, 1), restored))
 	}

@@ -106,7 +106,7 @@ func (v *request) loadDiscussion(photo space.Info) *discussionData {
 		names = append(names, users.DisplayNames[user])
 	}
 	if len(names) > 0 {
-		t.LikesText = v.Translate("talk.hearts", "n", len(names), "names", v.Translator.JoinList(names))
+		t.LikesText = v.Translate("comments.hearts", "n", len(names), "names", v.Translator.JoinList(names))
 	}
 	t.OmittedCount = reactions.OmittedCommentCount
 	for _, c := range reactions.Comments {
@@ -154,9 +154,9 @@ func (v *request) applyReaction(ph photolib.Photo, f *page.Form) error {
 	case err == nil:
 		v.Redirect(photoURL)
 	case errors.Is(err, album.ErrInvalidComment):
-		v.RedirectFlash(photoURL, page.Flash{IsError: true, Text: v.Translate("talk.long", "most", v.Translator.Number(album.MaxCommentLength))})
+		v.RedirectFlash(photoURL, page.Flash{IsError: true, Text: v.Translate("comments.long", "most", v.Translator.Number(album.MaxCommentLength))})
 	case errors.Is(err, album.ErrRateLimited):
-		v.RedirectFlash(photoURL, page.Flash{IsError: true, Text: v.Translate("talk.many", "most", album.MaxReactionsPerHour)})
+		v.RedirectFlash(photoURL, page.Flash{IsError: true, Text: v.Translate("comments.many", "most", album.MaxReactionsPerHour)})
 	default:
 		v.RedirectFlash(photoURL, page.Flash{IsError: true, Text: space.ExplainErrorIn(v.Translator, err).String()})
 	}

@@ -174,7 +174,7 @@ func (v *request) handleDuplicates() error {
 	if err := v.fillDuplicates(&b, o, groups, sharing); err != nil {
 		return err
 	}
-	return v.Render("duplicates", page.Page{Title: v.Translate("twins.title"), ActiveTab: "photos", Body: b, ExtraStylesheet: "gallery.css"})
+	return v.Render("duplicates", page.Page{Title: v.Translate("duplicates.title"), ActiveTab: "photos", Body: b, ExtraStylesheet: "gallery.css"})
 }
 
 // fillDuplicates lists the groups with a proposal first, so that those in which everything stays do not

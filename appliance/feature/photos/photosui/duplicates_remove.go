@@ -66,9 +66,9 @@ func (v *request) removeDuplicates(plans []duplicateRemoval, paths []string, bac
 		return err
 	}
 	count := len(r.removedNodeIDs)
-	flash := r.flashMessage(v, v.Translate("twins.removed", "n", count), count, back)
+	flash := r.flashMessage(v, v.Translate("duplicates.removed", "n", count), count, back)
 	if count+len(r.failureMessages) < len(paths) {
-		flash.Details = append(flash.Details, v.Translate("twins.spared"))
+		flash.Details = append(flash.Details, v.Translate("duplicates.spared"))
 	}
 	v.RedirectFlash(back, flash)
 	return nil

@@ -51,7 +51,7 @@ func TestDuplicates_ChosenCopyKeepsCaptionAndDate(t *testing.T) {
 	w.writeFile(dated, testJPEG(1, ""))
 	w.writeFile("/Trip/beach.jpg", testJPEG(1, ""))
 	testkit.Must(t, w.pages.Library.SetCaption(t.Context(), w.adaFS(), dated, "Low tide"))
-	b.Get("/photos/duplicates").Submit("@twins.remove", "pick", dated).WantText("@twins.removed.one")
+	b.Get("/photos/duplicates").Submit("@duplicates.remove", "pick", dated).WantText("@duplicates.removed.one")
 	b.Get("/photo/ada/Trip/beach.jpg").WantText("Low tide", "3 February 2001")
 }
 
@@ -60,7 +60,7 @@ func TestDuplicates_RestoresACopyIfTheKeptOneHasGone(t *testing.T) {
 	w.writeFile("/a.jpg", testJPEG(1, "2024-07-14"))
 	w.writeFile("/b.jpg", testJPEG(1, "2024-07-14"))
 	w.pages.SpaceOpener = racingOpener{w.SpaceStore("ada"), func() { w.adaFS().Remove(t.Context(), "/a.jpg", space.WriteOptions{}) }}
-	b.PostForm("/photos/several", "what", "extra", "pick", "/b.jpg", "back", "/photos/duplicates").WantText("@twins.spared")
+	b.PostForm("/photos/several", "what", "extra", "pick", "/b.jpg", "back", "/photos/duplicates").WantText("@duplicates.spared")
 	if w.hasFile("/a.jpg") || !w.hasFile("/b.jpg") {
 		t.Errorf("a.jpg exists: %v, b.jpg exists: %v", w.hasFile("/a.jpg"), w.hasFile("/b.jpg"))
 	}

@@ -112,7 +112,7 @@ func (v *request) findMove(action string) (sectionMove, bool) {
 // outdated page cannot reveal a photo that has since been hidden.
 func (v *request) movePhotos(list []photolib.Photo, m sectionMove, next, back string) error {
 	if !slices.Contains(sections[v.visibility].Moves, m) {
-		return v.RedirectWithMessage(back, v.Translate("did.nothing"))
+		return v.RedirectWithMessage(back, v.Translate("file-action.nothing"))
 	}
 	paths := pathsOf(list)
 	if err := v.setVisibility(paths, m.target); err != nil {
@@ -140,7 +140,7 @@ func (v *request) undoMove(o *photolib.Timeline, f *page.Form, back string) erro
 	if len(paths) > maxSelectedPhotos {
 		return space.ErrLimitExceeded
 	}
-	text := v.Translate("did.nothing")
+	text := v.Translate("file-action.nothing")
 	if paths = v.pathsInSection(o, paths); len(paths) > 0 {
 		if err := v.setVisibility(paths, target); err != nil {
 			return v.reportMoveError(err, back)

@@ -101,13 +101,13 @@ func TestDuplicates_AlwaysKeepsOneCopy(t *testing.T) {
 	if err := w.pages.Library.SetFavourite(t.Context(), w.adaFS(), "/Old/a copy.jpg", true); err != nil {
 		t.Fatal(err)
 	}
-	b.Get("/photos/duplicates").WantHTML("@twins.text.one", "@twins.room", `value="/Old/a copy.jpg" checked`)
+	b.Get("/photos/duplicates").WantHTML("@duplicates.text.one", "@duplicates.room", `value="/Old/a copy.jpg" checked`)
 	res := b.PostForm("/photos/several", "what", "extra", "back", "/photos/duplicates", "pick", "/a.jpg", "pick", "/b.jpg", "pick", "/Old/a copy.jpg", "pick", "/Old/a copy 2.jpg")
-	res.WantHTML("2 duplicates deleted.", "@twins.none")
+	res.WantHTML("2 duplicates deleted.", "@duplicates.none")
 	if liked := b.Get("/photos?q=favourites"); !slices.Equal(gridPaths(liked.Body), []string{"/a.jpg"}) || !w.hasFile("/b.jpg") {
 		t.Errorf("favourites are %q, or the only one of a photo is gone", gridPaths(liked.Body))
 	}
-	pagetest.Want(t, submitUndo(b, res.Body), "@twins.text.one")
+	pagetest.Want(t, submitUndo(b, res.Body), "@duplicates.text.one")
 }
 
 func TestThumbnails_CachingPlaceholdersAndUpload(t *testing.T) {

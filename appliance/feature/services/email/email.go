@@ -119,7 +119,7 @@ func (a *Addresses) Choose(ctx context.Context, user account.Session, s service.
 func (a *Addresses) parse(typed string) (string, error) {
 	address, err := mail.CleanAddress(strings.ToLower(typed))
 	if err != nil || strings.ContainsFunc(address, func(r rune) bool { return r > unicode.MaxASCII }) {
-		return "", i18n.InField("mail", i18n.NewError("tell.wrong.address"))
+		return "", i18n.InField("mail", i18n.NewError("alerts.wrong.address"))
 	}
 	local, domain, _ := strings.Cut(address, "@")
 	_, own, _ := strings.Cut(a.Default(""), "@")

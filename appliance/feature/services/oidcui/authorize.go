@@ -36,7 +36,7 @@ func RecordAuthTime(p *oidc.Provider) func(*page.Request) error {
 
 func handleAuthorize(p *oidc.Provider, q *page.Request) error {
 	if !p.IsAvailable(q.R) {
-		return siteloginui.RenderRefusal(q, http.StatusNotFound, page.Message{Title: q.Translate("gate.nothing")})
+		return siteloginui.RenderRefusal(q, http.StatusNotFound, page.Message{Title: q.Translate("site-access.nothing")})
 	}
 	req, err := p.ParseAuthRequest(q.R.URL.RawQuery)
 	if e, ok := errors.AsType[*oidc.Error](err); ok {

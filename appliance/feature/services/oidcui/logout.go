@@ -19,7 +19,7 @@ const confirmLogoutPath = "/oidc/logout/confirm"
 // valid and proves that it comes from a service to which this browser is logged in.
 func handleLogout(p *oidc.Provider, q *page.Request) error {
 	if !p.IsAvailable(q.R) {
-		return siteloginui.RenderRefusal(q, http.StatusNotFound, page.Message{Title: q.Translate("gate.nothing")})
+		return siteloginui.RenderRefusal(q, http.StatusNotFound, page.Message{Title: q.Translate("site-access.nothing")})
 	}
 	req, err := p.ParseLogoutRequest(q.R.URL.RawQuery)
 	var problem string
@@ -42,6 +42,6 @@ func handleLogout(p *oidc.Provider, q *page.Request) error {
 	if req.ReturnURL != "" {
 		return siteloginui.LeaveToSite(q, req.Service.Site, req.ReturnURL)
 	}
-	m := page.Message{Title: q.Translate("oidc.logout.done"), Text: problem, Link: "/login", LinkText: q.Translate("gate.login")}
+	m := page.Message{Title: q.Translate("oidc.logout.done"), Text: problem, Link: "/login", LinkText: q.Translate("site-access.login")}
 	return q.Render("message", page.Page{Title: m.Title, Body: m})
 }

@@ -140,7 +140,7 @@ func (c *Change) checkProgram(current service.Service, statuses []hosting.BoxSta
 		if _, isPlain := c.request.Env[name]; isPlain {
 			return i18n.InField("secrets", i18n.NewError("program.error.twice", "name", fmt.Sprintf("%.64s", name)))
 		} else if secret == "" {
-			return i18n.InField("secrets", i18n.NewError("trouble.hosted-secret-missing.what", "name", fmt.Sprintf("%.64s", name)))
+			return i18n.InField("secrets", i18n.NewError("problem.hosted-secret-missing.what", "name", fmt.Sprintf("%.64s", name)))
 		}
 	}
 	return cmp.Or(service.CheckProgram(p), checkBoxes(old, p, statuses))

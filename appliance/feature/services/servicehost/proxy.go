@@ -139,13 +139,13 @@ func (h *Host) proxy(w http.ResponseWriter, r *http.Request, pool *slots.Pool, p
 // servers must not conclude that content was deleted while a manager replaces a token.
 func writeNoRunner(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
-	http.Error(w, i18n.ForRequest(r).Translate("gate.no-runner"), http.StatusServiceUnavailable)
+	http.Error(w, i18n.ForRequest(r).Translate("site-access.no-runner"), http.StatusServiceUnavailable)
 }
 
 func writeUnavailable(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("Retry-After", "10")
-	http.Error(w, i18n.ForRequest(r).Translate("gate.later"), http.StatusServiceUnavailable)
+	http.Error(w, i18n.ForRequest(r).Translate("site-access.later"), http.StatusServiceUnavailable)
 }
 
 // finalResponseTransport hides informational responses such as 103 from a ReverseProxy, by removing

@@ -159,7 +159,7 @@ func parseSettings(q *page.Request, f *page.Form, before circlestate.Program) se
 	check("args", err)
 	var ok bool
 	if s.Port, ok = userinput.IntegerInRange(strings.TrimSuffix(f.Get("port"), "/tcp"), 1, 65535); !ok && f.Get("port") != "" {
-		f.AddError("port", "trouble.hosted-port.what")
+		f.AddError("port", "problem.hosted-port.what")
 	}
 	if f.Get("volumes") != "" || before.Volumes != nil { // otherwise the image decides
 		s.Volumes = append([]string{}, settingtext.SplitPaths(f.Get("volumes"))...)

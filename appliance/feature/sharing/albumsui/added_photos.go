@@ -49,7 +49,7 @@ func (pr *pageRequest) handleAddedPhotosPage() error {
 	for _, photos := range list {
 		body = append(body, pr.describeAddedPhotos(ctx, own, photos))
 	}
-	return pr.Render("album-yours", page.Page{Title: pr.Translate("yours.title"), ActiveTab: "shared", Body: body, ExtraStylesheet: "albums.css"})
+	return pr.Render("album-yours", page.Page{Title: pr.Translate("your-photos.title"), ActiveTab: "shared", Body: body, ExtraStylesheet: "albums.css"})
 }
 
 func (pr *pageRequest) describeAddedPhotos(ctx context.Context, own *space.FS, photos album.AddedPhotos) addedPhotosAlbum {
@@ -58,14 +58,14 @@ func (pr *pageRequest) describeAddedPhotos(ctx context.Context, own *space.FS, p
 		return addedPhotosAlbum{IsUnavailable: true}
 	}
 	a := addedPhotosAlbum{ID: photos.Album.String(), FileCount: len(photos.Files)}
-	a.Heading = pr.Translate(stringIf(photos.Title == "", "yours.album", "yours.album.titled"), "names", pr.joinNames(photos.AddedBy), "title", photos.Title)
+	a.Heading = pr.Translate(stringIf(photos.Title == "", "your-photos.album", "your-photos.album.titled"), "names", pr.joinNames(photos.AddedBy), "title", photos.Title)
 	var readers audience.Readers
 	for _, file := range photos.Files {
 		readers = readers.Union(grants.Readers(file).Without(pr.UserSession.Account))
 	}
-	a.ViewersText = pr.Translate(stringIf(readers.Has(audience.Link), "yours.viewers.link", "yours.viewers"), "names", pr.joinNames(readers.Accounts()))
+	a.ViewersText = pr.Translate(stringIf(readers.Has(audience.Link), "your-photos.viewers.link", "your-photos.viewers"), "names", pr.joinNames(readers.Accounts()))
 	if len(readers) == 0 {
-		a.ViewersText = pr.Translate("yours.viewers.none")
+		a.ViewersText = pr.Translate("your-photos.viewers.none")
 	}
 	for _, file := range photos.Files[:min(len(photos.Files), maxListedAddedPhotos)] {
 		row := addedFile{ID: file.NodeID.String(), Name: file.Name}
@@ -91,7 +91,7 @@ func (pr *pageRequest) handleWithdraw(f *page.Form) error {
 	if err != nil {
 		return err
 	}
-	return pr.RedirectWithMessage(activity.AddedPhotosURL, pr.Translate("yours.removed"))
+	return pr.RedirectWithMessage(activity.AddedPhotosURL, pr.Translate("your-photos.removed"))
 }
 
 // hasAddedPhotos reports whether others have ever added photos of the user to an album. It returns

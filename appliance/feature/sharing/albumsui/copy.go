@@ -193,7 +193,7 @@ func (pr *pageRequest) handleCopyToOwnFiles() error {
 		}
 	}
 	if len(c.expandedPaths) == 0 {
-		pr.RedirectFlash(back, page.Flash{IsError: true, Text: pr.Translate("several.none")})
+		pr.RedirectFlash(back, page.Flash{IsError: true, Text: pr.Translate("selection.none")})
 		return nil
 	}
 	own, err := pr.openPersonalSpace()

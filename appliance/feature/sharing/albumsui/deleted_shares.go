@@ -96,5 +96,5 @@ func (pr *pageRequest) handleRestoreOwnFiles(f *page.Form) error {
 	if count == 0 {
 		return space.ErrNotFound
 	}
-	return pr.RedirectWithMessage(escapePath("/files/"+pr.UserSession.LoginName+dir), pr.Translate("several.undone", "n", count))
+	return pr.RedirectWithMessage(escapePath("/files/"+pr.UserSession.LoginName+dir), pr.Translate("selection.undone", "n", count))
 }

@@ -170,5 +170,5 @@ func (a *albumRequest) handleKeepCopies(_ *page.Form) error {
 	if err = cmp.Or(err, cmp.Or(errs...)); err != nil {
 		return err
 	}
-	return a.RedirectWithMessage(a.albumPath(), a.Translate(stringIf(len(list) > 0, "album.deleted.kept", "did.nothing")))
+	return a.RedirectWithMessage(a.albumPath(), a.Translate(stringIf(len(list) > 0, "album.deleted.kept", "file-action.nothing")))
 }

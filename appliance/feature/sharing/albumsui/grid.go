@@ -96,10 +96,10 @@ func (a *albumRequest) annotateReactions(months []photosui.MonthGroup) {
 			s := &m.Tiles[i]
 			t := counts[s.Path]
 			if s.IsFavourite = t.Hearts > 0; s.IsFavourite {
-				s.Alt += ", " + a.Translate("talk.hearts.count", "n", t.Hearts)
+				s.Alt += ", " + a.Translate("comments.hearts.count", "n", t.Hearts)
 			}
 			if s.CommentCount = t.Comments; s.CommentCount > 0 {
-				s.Alt += ", " + a.Translate("talk.count", "n", t.Comments)
+				s.Alt += ", " + a.Translate("comments.count", "n", t.Comments)
 			}
 		}
 	}
@@ -205,7 +205,7 @@ func (a *albumRequest) handleAddOwnPhotos() error {
 	case err != nil:
 		return err
 	case len(c.expandedPaths) == 0:
-		a.RedirectFlash(a.albumPath()+"/mine", page.Flash{IsError: true, Text: a.Translate("several.none")})
+		a.RedirectFlash(a.albumPath()+"/mine", page.Flash{IsError: true, Text: a.Translate("selection.none")})
 		return nil
 	}
 	return a.copySelectionToAlbum(c, false)

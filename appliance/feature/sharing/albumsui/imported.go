@@ -107,7 +107,7 @@ func (pr *pageRequest) handleCreateImportedAlbums(_ *page.Form) error {
 	}
 	titles := slices.DeleteFunc(slices.Clone(pr.R.PostForm["title"]), func(title string) bool { return found[title] == nil })
 	if len(titles) == 0 {
-		pr.RedirectFlash(here, page.Flash{IsError: true, Text: pr.Translate("several.none")})
+		pr.RedirectFlash(here, page.Flash{IsError: true, Text: pr.Translate("selection.none")})
 		return nil
 	}
 	p, user := pr.Pages, pr.UserSession.Account

@@ -17,7 +17,7 @@ func (p *Pages) orphanCards(q *page.Request, _ status.Report) []page.ActionCard 
 	if len(list) == 0 {
 		return nil
 	}
-	return []page.ActionCard{{Key: "orphans", Heading: q.Translate("orphan.head", "n", len(list)), Text: q.Translate("orphan.text"), ButtonPath: "/albums/left", ButtonLabel: q.Translate("deed.answer")}}
+	return []page.ActionCard{{Key: "orphans", Heading: q.Translate("orphan.head", "n", len(list)), Text: q.Translate("orphan.text"), ButtonPath: "/albums/left", ButtonLabel: q.Translate("action-card.answer")}}
 }
 
 // orphanedAlbumsBody is the template data of the page that asks what to do with albums that have no members

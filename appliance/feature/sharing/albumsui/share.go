@@ -101,7 +101,7 @@ func (pr *pageRequest) serveShareSheet(c fileSelection) error {
 }
 
 func (pr *pageRequest) redirectNothingSelected(c fileSelection) error {
-	pr.RedirectFlash(pr.backURL(c, "/"), page.Flash{IsError: true, Text: pr.Translate("several.none")})
+	pr.RedirectFlash(pr.backURL(c, "/"), page.Flash{IsError: true, Text: pr.Translate("selection.none")})
 	return nil
 }
 

@@ -314,7 +314,7 @@ func (gr *guestRequest) renderPhotoViewer(path string) error {
 	ph := r.at(i)
 	k, _ := filetype.FromName(ph.Path)
 	b := photoViewerData{
-		Tile: gr.photoTile(ph), Subtitle: gr.Translate("visit.from", "name", gr.linkVisit.CreatorName), BackURL: back, OriginalURL: gr.fileURL("get", ph.Path), FullScreenURL: gr.fullScreenURL(ph),
+		Tile: gr.photoTile(ph), Subtitle: gr.Translate("guest.from", "name", gr.linkVisit.CreatorName), BackURL: back, OriginalURL: gr.fileURL("get", ph.Path), FullScreenURL: gr.fullScreenURL(ph),
 		NewerPhoto: gr.adjacentPhotoAt(r, i-1), OlderPhoto: gr.adjacentPhotoAt(r, i+1), IsSorted: r.order() != timeline.NewestFirst,
 	}
 	title := displayName(ph.Path)

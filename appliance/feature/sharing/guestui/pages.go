@@ -236,13 +236,13 @@ func (gr *guestRequest) handlePassword(f *page.Form) (err error) {
 	case throttled:
 		account.SetRetryAfter(gr.W.Header(), err)
 		status = http.StatusTooManyRequests
-		f.AddError("password", "visit.password.slow", "wait", gr.Translator.FormatWaitTime(wait))
+		f.AddError("password", "guest.password.slow", "wait", gr.Translator.FormatWaitTime(wait))
 	case errors.Is(err, account.ErrWrongCredentials):
-		f.AddError("password", "visit.password.wrong")
+		f.AddError("password", "guest.password.wrong")
 	default:
 		return err
 	}
-	return gr.renderPage(status, pageData{Title: gr.Translate("visit.password"), PasswordForm: f})
+	return gr.renderPage(status, pageData{Title: gr.Translate("guest.password"), PasswordForm: f})
 }
 
 // pageData is the template data for a guest page. It holds the common layout fields and exactly one
@@ -292,7 +292,7 @@ func (gr *guestRequest) renderPage(status int, s pageData) error {
 // renderError responds with a page that explains err. For errPasswordRequired, that page is the
 // password form.
 func (gr *guestRequest) renderError(err error) {
-	s, status := pageData{Title: gr.Translate("visit.password"), PasswordForm: gr.NewFormWithValues(nil)}, http.StatusForbidden
+	s, status := pageData{Title: gr.Translate("guest.password"), PasswordForm: gr.NewFormWithValues(nil)}, http.StatusForbidden
 	if !errors.Is(err, errPasswordRequired) {
 		userErr := gr.userError(err)
 		s, status = pageData{Title: userErr.Problem, Message: &page.Message{Title: userErr.Problem, Text: userErr.Advice}}, userErr.Status
@@ -313,26 +313,26 @@ func (gr *guestRequest) userError(err error) space.UserError {
 		status                int
 		problemKey, adviceKey string
 	}{
-		{sharelink.ErrLinkGone, http.StatusNotFound, "visit.ended", "visit.ended.do"},
-		{sharelink.ErrSuspended, http.StatusServiceUnavailable, "visit.rests", "visit.rests.do"},
-		{sharelink.ErrTimeUnknown, http.StatusServiceUnavailable, "visit.rests", "visit.time.do"},
-		{budget.ErrExhausted, http.StatusServiceUnavailable, "visit.busy", "visit.busy.do"},
-		{shaper.ErrBusy, http.StatusServiceUnavailable, "visit.busy", "visit.busy.do"},
-		{shaper.ErrMonthlyQuotaExceeded, http.StatusServiceUnavailable, "visit.rests", "visit.spent.do"},
-		{errPasswordRequired, http.StatusForbidden, "visit.password", "visit.locked.do"},
-		{sharelink.ErrCannotRedactLocation, http.StatusConflict, "visit.place", "visit.place.do"},
-		{sharelink.ErrSidecar, http.StatusConflict, "visit.place", "visit.sidecar.do"},
-		{sharelink.ErrNotPhotoOrVideo, http.StatusUnsupportedMediaType, "visit.no-photo", "visit.no-photo.do"},
-		{sharelink.ErrUploadLimitReached, http.StatusInsufficientStorage, "visit.enough", "visit.enough.do"},
-		{sharelink.ErrGuestNameMissing, http.StatusBadRequest, "visit.no-name", "visit.no-name.do"},
-		{space.ErrFull, http.StatusInsufficientStorage, "visit.full", "visit.full.do"},
-		{space.ErrNotFound, http.StatusNotFound, "visit.missing", "visit.missing.do"},
-		{space.ErrIsDirectory, http.StatusNotFound, "visit.missing", "visit.missing.do"},
-		{space.ErrNotDirectory, http.StatusNotFound, "visit.missing", "visit.missing.do"},
-		{space.ErrReadOnly, http.StatusForbidden, "visit.takes-none", "visit.takes-none.do"},
-		{space.ErrBadName, http.StatusBadRequest, "visit.no-photo", "visit.no-photo.do"},
-		{page.ErrFormTooLarge, http.StatusBadRequest, "visit.cut", "visit.cut.do"},
-		{space.ErrUploadTruncated, http.StatusBadRequest, "visit.cut", "visit.cut.do"},
+		{sharelink.ErrLinkGone, http.StatusNotFound, "guest.ended", "guest.ended.do"},
+		{sharelink.ErrSuspended, http.StatusServiceUnavailable, "guest.rests", "guest.rests.do"},
+		{sharelink.ErrTimeUnknown, http.StatusServiceUnavailable, "guest.rests", "guest.time.do"},
+		{budget.ErrExhausted, http.StatusServiceUnavailable, "guest.busy", "guest.busy.do"},
+		{shaper.ErrBusy, http.StatusServiceUnavailable, "guest.busy", "guest.busy.do"},
+		{shaper.ErrMonthlyQuotaExceeded, http.StatusServiceUnavailable, "guest.rests", "guest.spent.do"},
+		{errPasswordRequired, http.StatusForbidden, "guest.password", "guest.locked.do"},
+		{sharelink.ErrCannotRedactLocation, http.StatusConflict, "guest.place", "guest.place.do"},
+		{sharelink.ErrSidecar, http.StatusConflict, "guest.place", "guest.sidecar.do"},
+		{sharelink.ErrNotPhotoOrVideo, http.StatusUnsupportedMediaType, "guest.no-photo", "guest.no-photo.do"},
+		{sharelink.ErrUploadLimitReached, http.StatusInsufficientStorage, "guest.enough", "guest.enough.do"},
+		{sharelink.ErrGuestNameMissing, http.StatusBadRequest, "guest.no-name", "guest.no-name.do"},
+		{space.ErrFull, http.StatusInsufficientStorage, "guest.full", "guest.full.do"},
+		{space.ErrNotFound, http.StatusNotFound, "guest.missing", "guest.missing.do"},
+		{space.ErrIsDirectory, http.StatusNotFound, "guest.missing", "guest.missing.do"},
+		{space.ErrNotDirectory, http.StatusNotFound, "guest.missing", "guest.missing.do"},
+		{space.ErrReadOnly, http.StatusForbidden, "guest.takes-none", "guest.takes-none.do"},
+		{space.ErrBadName, http.StatusBadRequest, "guest.no-photo", "guest.no-photo.do"},
+		{page.ErrFormTooLarge, http.StatusBadRequest, "guest.cut", "guest.cut.do"},
+		{space.ErrUploadTruncated, http.StatusBadRequest, "guest.cut", "guest.cut.do"},
 	} {
 		if errors.Is(err, mapping.err) {
 			return space.UserError{Status: mapping.status, Problem: gr.Translate(mapping.problemKey), Advice: gr.Translate(mapping.adviceKey)}
@@ -341,5 +341,5 @@ func (gr *guestRequest) userError(err error) space.UserError {
 	if space.ExplainError(err).Status == http.StatusInternalServerError && gr.R.Context().Err() == nil {
 		gr.Logger.Error("cannot serve share link page", "route", gr.R.Pattern, "err", err)
 	}
-	return space.UserError{Status: http.StatusServiceUnavailable, Problem: gr.Translate("visit.away"), Advice: gr.Translate("visit.away.do")}
+	return space.UserError{Status: http.StatusServiceUnavailable, Problem: gr.Translate("guest.away"), Advice: gr.Translate("guest.away.do")}
 }

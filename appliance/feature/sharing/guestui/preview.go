@@ -24,12 +24,12 @@ func (gr *guestRequest) newLinkPreview() *linkPreview {
 	if len(gr.linkVisit.PasswordRecord) > 0 {
 		return nil
 	}
-	p := &linkPreview{URL: gr.BaseURL() + gr.baseURL(), Origin: gr.BaseURL(), Description: gr.Translate("visit.from", "name", gr.linkVisit.CreatorName)}
+	p := &linkPreview{URL: gr.BaseURL() + gr.baseURL(), Origin: gr.BaseURL(), Description: gr.Translate("guest.from", "name", gr.linkVisit.CreatorName)}
 	switch {
 	case gr.linkVisit.IsFileRequest():
-		p.Description = gr.Translate("visit.asks.files", "name", gr.linkVisit.CreatorName)
+		p.Description = gr.Translate("guest.asks.files", "name", gr.linkVisit.CreatorName)
 	case gr.linkVisit.AllowUpload:
-		p.Description = gr.Translate("visit.asks", "name", gr.linkVisit.CreatorName)
+		p.Description = gr.Translate("guest.asks", "name", gr.linkVisit.CreatorName)
 	}
 	if ph, ok := gr.previewPhoto(); ok {
 		p.ImagePath = gr.baseURL() + "/preview.jpg?v=" + ph.VersionTag

@@ -14,7 +14,7 @@ func PhotoTitle(tr *i18n.Translator, target space.Info, sender string) string {
 	case target.IsDir || !photometa.IsPhotoOrVideo(target.Name):
 		return ""
 	case photometa.KindOf(target.Name) == photometa.Video:
-		return tr.Translate("visit.from.video", "name", sender)
+		return tr.Translate("guest.from.video", "name", sender)
 	}
-	return tr.Translate("visit.from.photo", "name", sender)
+	return tr.Translate("guest.from.photo", "name", sender)
 }

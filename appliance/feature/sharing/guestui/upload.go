@@ -180,15 +180,15 @@ func (gr *guestRequest) renderUploadResult(status int, failures []string) error 
 	if err != nil {
 		return err
 	}
-	n := page.Flash{Text: gr.Translate("visit.thanks", "n", len(uploaded), "name", gr.linkVisit.HostDisplayName), IsError: len(failures) > 0}
+	n := page.Flash{Text: gr.Translate("guest.thanks", "n", len(uploaded), "name", gr.linkVisit.HostDisplayName), IsError: len(failures) > 0}
 	if gr.linkVisit.IsFileRequest() {
-		n.Text = gr.Translate("visit.thanks.files", "n", len(uploaded), "name", gr.linkVisit.HostDisplayName)
+		n.Text = gr.Translate("guest.thanks.files", "n", len(uploaded), "name", gr.linkVisit.HostDisplayName)
 	}
 	if len(uploaded) == 0 {
-		n.Text = gr.Translate("visit.thanks.none")
+		n.Text = gr.Translate("guest.thanks.none")
 	}
 	if len(uploaded) > 0 && n.IsError {
-		n.Details = []string{gr.Translate("visit.thanks.but")}
+		n.Details = []string{gr.Translate("guest.thanks.but")}
 	}
 	n.Details = append(n.Details, failures...)
 	return gr.renderAlbumGrid(status, &n)

@@ -72,7 +72,7 @@ func (gr *guestRequest) handleZipSelected(f *page.Form) error {
 // are listed in a text file at the end of the archive.
 func (gr *guestRequest) streamZip(name string, fill func(*zipDownload)) error {
 	return gr.limits.zipSlots.Do(gr.R.Context(), func() error {
-		missing := zipstream.Missing{FileName: gr.Translate("zip.missing.file"), Intro: gr.Translate("visit.zip.missing"), Explain: gr.explainMissing}
+		missing := zipstream.Missing{FileName: gr.Translate("zip.missing.file"), Intro: gr.Translate("guest.zip.missing"), Explain: gr.explainMissing}
 		archive, err := zipstream.Build(gr.R.Context(), gr.Now().Location(), missing, func(ctx context.Context, archive *zipstream.Archive) error {
 			z := &zipDownload{guestRequest: gr, listingCtx: ctx, archive: archive, inspectUntil: time.Now().Add(zipInspectionTime)}
 			fill(z)

@@ -38,7 +38,7 @@ func (p *Pages) handleEmailChange(q *page.Request, f *page.Form) (err error) {
 	case err == nil:
 		return q.RedirectWithMessage("/shared/email", done)
 	case errors.Is(err, mail.ErrInvalidAddress):
-		f.AddError("mail", "tell.wrong.address")
+		f.AddError("mail", "alerts.wrong.address")
 	case errors.Is(err, space.ErrBoxOutdated):
 		f.Error = q.Translate("activity.email.outdated")
 	case !f.SetError(err):

@@ -101,7 +101,7 @@ func (g *Gate) Middleware(next http.Handler) http.Handler {
 		case isSite && !g.cfg.IsCircleHost(r.Host): // the web UI wins if a site's editor enters one of its host names as a custom domain
 			k.serveAtSiteHost(hostSite)
 		case k.isUnassignedHost():
-			k.refuse(http.StatusNotFound, "gate.nothing")
+			k.refuse(http.StatusNotFound, "site-access.nothing")
 		default:
 			next.ServeHTTP(w, r)
 		}
@@ -163,11 +163,11 @@ func (sr *siteRequest) resolveSite(name, rest string) bool {
 	sr.parsedPath, valid = parseSitePath(rest)
 	switch {
 	case errors.Is(err, space.ErrNotFound) || !valid:
-		sr.refuse(http.StatusNotFound, "gate.nothing")
+		sr.refuse(http.StatusNotFound, "site-access.nothing")
 	case err != nil:
 		sr.writeUnavailable(err)
 	case sr.site.IsDisabledOnThisBox:
-		sr.refuse(http.StatusServiceUnavailable, "gate.hidden")
+		sr.refuse(http.StatusServiceUnavailable, "site-access.hidden")
 	default:
 		return true
 	}

@@ -50,14 +50,14 @@ func (sr *siteRequest) serveAtSiteHost(name string) {
 	switch {
 	case sr.servePublicService(name):
 	case !sr.isReadOnly() && (!sr.isFromOrigin(requestOrigin(sr.r)) || cookie.IsCrossOrigin(sr.r)):
-		sr.refuse(http.StatusForbidden, "gate.elsewhere")
+		sr.refuse(http.StatusForbidden, "site-access.elsewhere")
 	case !sr.resolveSite(name, trimSitePath(sr.r.URL.EscapedPath(), name)):
 	case sr.r.TLS == nil && (sr.hasCredential || !sr.site.IsVisibleTo("")):
 		sr.redirect(sr.httpsOrigin(sr.host(), sr.r) + sr.r.URL.RequestURI())
 	case sr.hasCredential && sr.kind() != kindSubresource:
 		sr.redeemCredential()
 	case sr.hasCredential:
-		sr.refuse(http.StatusNotFound, "gate.nothing")
+		sr.refuse(http.StatusNotFound, "site-access.nothing")
 	default:
 		sr.authorizeAtSiteHost()
 	}
@@ -108,7 +108,7 @@ func (sr *siteRequest) redeemCredential() {
 	case sharelink.IsKey(sr.credential) && sr.site.IsVisibleTo(""):
 		sr.redirect(sr.urlBelow("/"))
 	case sharelink.IsKey(sr.credential):
-		sr.writeMessagePage(http.StatusForbidden, messagePage{Text: sr.translator().Translate("gate.link.ended"), Link: sr.urlBelow("/"), LinkText: sr.translator().Translate("gate.login")})
+		sr.writeMessagePage(http.StatusForbidden, messagePage{Text: sr.translator().Translate("site-access.link.ended"), Link: sr.urlBelow("/"), LinkText: sr.translator().Translate("site-access.login")})
 	default:
 		sr.finishSiteLogin()
 	}
@@ -144,7 +144,7 @@ func (sr *siteRequest) redirectToSiteLogin(loginHost string) {
 func (sr *siteRequest) finishSiteLogin() {
 	user, err := sr.cfg.TicketIssuer.RedeemScopedTicket(sr.credential, ticketScope("back", sr.site, sr.host(), sr.hostCookie(loginNonceCookie)), loginCallbackTicketTTL)
 	if err != nil {
-		sr.writeMessagePage(http.StatusForbidden, messagePage{Text: sr.translator().Translate("gate.late"), Link: sr.urlBelow("/"), LinkText: sr.translator().Translate("gate.again")})
+		sr.writeMessagePage(http.StatusForbidden, messagePage{Text: sr.translator().Translate("site-access.late"), Link: sr.urlBelow("/"), LinkText: sr.translator().Translate("site-access.again")})
 		return
 	}
 	ticket, err := sr.cfg.TicketIssuer.IssueScopedTicket(user, ticketScope("host", sr.site, sr.host()))

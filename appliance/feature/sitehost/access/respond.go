@@ -46,24 +46,24 @@ func (sr *siteRequest) kind() requestKind {
 func RefusalMessageKey(s site.Site, withLink bool) string {
 	switch {
 	case withLink:
-		return "gate.link.ended"
+		return "site-access.link.ended"
 	case s.Audience == circlestate.AudienceLinkHolders:
-		return "gate.link"
+		return "site-access.link"
 	case s.Audience == circlestate.AudienceMembers && s.IsService:
-		return "gate.managers.login"
+		return "site-access.managers.login"
 	case s.Audience == circlestate.AudienceMembers:
 		return EditorsOnlyMessageKey(s)
 	}
-	return "gate.circle"
+	return "site-access.circle"
 }
 
 // EditorsOnlyMessageKey returns the key of the message that says that only the editors of a website,
 // or the managers of a service, may open it.
 func EditorsOnlyMessageKey(s site.Site) string {
 	if s.IsService {
-		return "gate.managers"
+		return "site-access.managers"
 	}
-	return "gate.makers"
+	return "site-access.makers"
 }
 
 func (sr *siteRequest) translator() *i18n.Translator {
@@ -105,7 +105,7 @@ a { display: inline-block; padding: .55rem 1.4rem; border-radius: 2rem; backgrou
 // is pure ASCII, because the page that it is appended to may have any encoding.
 func (sr *siteRequest) draftBanner() string {
 	var text strings.Builder
-	for _, r := range sr.translator().Translate("gate.draft") {
+	for _, r := range sr.translator().Translate("site-access.draft") {
 		fmt.Fprintf(&text, "&#%d;", r)
 	}
 	return `<aside style="all: initial"><a href="` + html.EscapeString(requestOrigin(sr.r)+"/site/"+sr.site.Name) + `" target="_top" style="all: initial; position: fixed; z-index: 2147483647; ` +
@@ -127,7 +127,7 @@ func (sr *siteRequest) refuse(status int, key string) {
 
 func (sr *siteRequest) writeUnavailable(err error) {
 	sr.cfg.Logger.Warn("site is unavailable", "err", err)
-	sr.refuse(http.StatusServiceUnavailable, "gate.later")
+	sr.refuse(http.StatusServiceUnavailable, "site-access.later")
 }
 
 func (sr *siteRequest) redirect(to string) {

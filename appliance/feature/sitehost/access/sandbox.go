@@ -45,7 +45,7 @@ func (sr *siteRequest) serveSandboxed(name, rest string) {
 	case sr.r.Method == http.MethodOptions:
 		sr.servePreflight()
 	case !sr.isGetOrHead() && !sr.isFromOrigin("null", requestOrigin(sr.r)), sr.r.Header.Get("Service-Worker") != "":
-		sr.refuse(http.StatusForbidden, "gate.elsewhere")
+		sr.refuse(http.StatusForbidden, "site-access.elsewhere")
 	case !sr.resolveSite(name, rest):
 	case sr.kind() != kindSubresource && sr.redirectIfNeeded(rest):
 	default:
@@ -128,7 +128,7 @@ func (sr *siteRequest) authorizeSandboxed() {
 	}
 	switch {
 	case err != nil:
-		sr.refuseAnonymous("gate.over")
+		sr.refuseAnonymous("site-access.over")
 	case sr.canView(sr.userSession) || sr.isValidLinkKey(sr.credential):
 		root := SitePath(sr.site.Name)
 		v := site.Visit{BasePath: root + sr.currentCredentialSegment(), IsDraft: sr.isDraft(), LoginURL: root + credentialSegment(credentialIdentifyVisitor)}
@@ -239,5 +239,5 @@ func (sr *siteRequest) loginURL() string {
 // refuseAnonymous responds to an anonymous visitor with 403, the translated message for key, and a
 // login link.
 func (sr *siteRequest) refuseAnonymous(key string) {
-	sr.writeMessagePage(http.StatusForbidden, messagePage{Text: sr.translator().Translate(key), Link: sr.loginURL(), LinkText: sr.translator().Translate("gate.login")})
+	sr.writeMessagePage(http.StatusForbidden, messagePage{Text: sr.translator().Translate(key), Link: sr.loginURL(), LinkText: sr.translator().Translate("site-access.login")})
 }

@@ -227,7 +227,7 @@ func TestNormalizeDomain_UserInput(t *testing.T) {
 	for input, want := range domainInputCases() {
 		got, err := normalizeDomain(input, testCircleDomain)
 		if r, ok := errors.AsType[*i18n.Error](err); ok {
-			got = strings.TrimPrefix(r.Key, "hosts.typed.")
+			got = strings.TrimPrefix(r.Key, "site-domain.typed.")
 		}
 		if got != want {
 			t.Errorf("%q: %q, want %q", input, got, want)
@@ -263,7 +263,7 @@ func TestDomainState_TranslatedInEveryLanguage(t *testing.T) {
 	for _, w := range i18n.Languages() {
 		for _, s := range states {
 			s.Domain = "www.xn--hhner-kva.example"
-			if what, do := s.Translate(w, time.Now()); !strings.Contains(what, "hühner") || strings.Contains(what+do, "{") || strings.Contains(do, "hosts.") {
+			if what, do := s.Translate(w, time.Now()); !strings.Contains(what, "hühner") || strings.Contains(what+do, "{") || strings.Contains(do, "site-domain.") {
 				t.Errorf("%s, %s: %s %s", w.Lang(), s.DomainSetupStage, what, do)
 			}
 		}

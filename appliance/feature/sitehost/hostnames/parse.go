@@ -25,7 +25,7 @@ func (m *Manager) ParseDomain(input string) (string, error) {
 		return "", err
 	}
 	if m.isOverDomainLimit(name, circleDomain) {
-		return "", i18n.NewError("hosts.typed.many", "most", MaxCustomDomains)
+		return "", i18n.NewError("site-domain.typed.many", "most", MaxCustomDomains)
 	}
 	return name, nil
 }
@@ -36,13 +36,13 @@ func normalizeDomain(input, circleDomain string) (string, error) {
 	suffix, official := publicsuffix.PublicSuffix(name)
 	switch {
 	case circleDomain == "":
-		return "", i18n.NewError("hosts.typed.no-circle")
+		return "", i18n.NewError("site-domain.typed.no-circle")
 	case err != nil || circlestate.CheckDomain(name) != nil || official && suffix == name:
-		return "", i18n.NewError("hosts.typed.no-name")
+		return "", i18n.NewError("site-domain.typed.no-name")
 	case isWithinDomain(name, circleDomain):
-		return "", i18n.NewError("hosts.typed.circle", "name", DisplayDomain(name), "circle", circleDomain)
+		return "", i18n.NewError("site-domain.typed.circle", "name", DisplayDomain(name), "circle", circleDomain)
 	case slices.ContainsFunc([]string{"local", "localhost", "lan", "home", "internal", "arpa", "onion", "fritz.box"}, func(top string) bool { return isWithinDomain(name, top) }):
-		return "", i18n.NewError("hosts.typed.home", "name", DisplayDomain(name))
+		return "", i18n.NewError("site-domain.typed.home", "name", DisplayDomain(name))
 	}
 	return name, nil
 }

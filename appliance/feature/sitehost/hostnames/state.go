@@ -9,7 +9,7 @@ import (
 )
 
 // DomainSetupStage is the setup stage of a custom domain. The values are persisted, so they must not change.
-// The key of the translated message for each stage is "hosts.is.STAGE".
+// The key of the translated message for each stage is "site-domain.is.STAGE".
 type DomainSetupStage string
 
 // The stages of a custom domain.
@@ -124,7 +124,7 @@ func requiredRecord(domain, circleDomain string) DNSRecord {
 // Translate returns two messages for the user: the state of the domain, and the action to take,
 // which may be empty. Times are shown in the time zone of now.
 func (s DomainState) Translate(w *i18n.Translator, now time.Time) (what, do string) {
-	key, r := "hosts.is."+string(s.DomainSetupStage), s.RequiredRecord
+	key, r := "site-domain.is."+string(s.DomainSetupStage), s.RequiredRecord
 	args := []any{
 		"name", DisplayDomain(s.Domain), "since", w.FormatRelativeTime(s.StageStartedAt, now), "next", w.FormatRelativeTime(s.NextCertOrderAt, now), "most", MaxCustomDomains,
 		"zone", DisplayDomain(r.Zone), "label", r.Name, "value", r.Value,
@@ -134,12 +134,12 @@ func (s DomainState) Translate(w *i18n.Translator, now time.Time) (what, do stri
 	case s.DomainSetupStage == StageWorking:
 		return w.Translate(key, args...), ""
 	case s.DomainSetupStage == StageCertRefused && s.IsReachable:
-		key = "hosts.not-renewed"
+		key = "site-domain.not-renewed"
 	case r.Type == "ALIAS":
-		doKey = "hosts.bare.do"
+		doKey = "site-domain.bare.do"
 	}
 	if r != (DNSRecord{}) && s.HasProblem {
-		key = "hosts.left"
+		key = "site-domain.left"
 	}
 	return w.Translate(key, args...), w.Translate(doKey, args...)
 }

@@ -50,7 +50,7 @@ func Routes(g *access.Gate) page.Routes {
 func HandleSiteLogin(g *access.Gate, q *page.Request) error {
 	loginReq, err := g.ParseLoginRequest(q.R)
 	if err != nil {
-		return RenderRefusal(q, http.StatusNotFound, page.Message{Title: q.Translate("gate.nothing")})
+		return RenderRefusal(q, http.StatusNotFound, page.Message{Title: q.Translate("site-access.nothing")})
 	}
 	user, s := q.UserSession.Account, loginReq.Site
 	switch {
@@ -59,7 +59,7 @@ func HandleSiteLogin(g *access.Gate, q *page.Request) error {
 		return nil
 	case user == "":
 		return RenderRefusal(q, http.StatusForbidden, page.Message{
-			Title: q.Translate(access.RefusalMessageKey(s, false)), Link: "/login?to=" + url.QueryEscape(q.R.URL.RequestURI()), LinkText: q.Translate("gate.login"),
+			Title: q.Translate(access.RefusalMessageKey(s, false)), Link: "/login?to=" + url.QueryEscape(q.R.URL.RequestURI()), LinkText: q.Translate("site-access.login"),
 		})
 	case !s.IsVisibleTo(user):
 		return RenderRefusal(q, http.StatusForbidden, page.Message{Title: q.Translate(access.EditorsOnlyMessageKey(s)), Link: "/", LinkText: q.Translate("nothing.link")})
@@ -87,7 +87,7 @@ func LeaveToSite(q *page.Request, s site.Site, to string) error {
 	body := struct {
 		URL   template.URL // may have the private scheme of an app
 		Label string
-	}{template.URL(to), q.Translate("gate.again")}
+	}{template.URL(to), q.Translate("site-access.again")}
 	if !strings.HasPrefix(to, "http") {
 		body.Label = q.Translate("oidc.open-app")
 	}
@@ -102,7 +102,7 @@ func RenderConsentPage(q *page.Request, s site.Site, action, back string) error 
 	body := struct {
 		Title, Text, Action, SwitchURL, EmailURL string
 		Back                                     template.URL // may have the private scheme of an app
-	}{Title: q.Translate("usher.title", "site", s.Title), Text: q.Translate("usher.text"), Action: action, Back: template.URL(back)}
+	}{Title: q.Translate("site-consent.title", "site", s.Title), Text: q.Translate("site-consent.text"), Action: action, Back: template.URL(back)}
 	if s.IsService {
 		body.Title, body.Text = q.Translate("oidc.consent", "service", s.Title), TranslateWithNames(q, "oidc.consent.text", s)
 		body.SwitchURL, body.EmailURL = FreshLoginURL(q.R.URL.RequestURI()), ServiceEmailPath+"?service="+s.Name

@@ -120,7 +120,7 @@ func (m *Manager) MissingAndSoleCopyOwners(ctx context.Context) (missing, onlyHe
 	}
 	out := m.Exclusion()
 	if out == nil {
-		return nil, nil, i18n.Refusal("not-out", "part.no.not-out")
+		return nil, nil, i18n.Refusal("not-out", "split.no.not-out")
 	}
 	err = m.readState(func(v circlestate.View) error {
 		names := account.DisplayNames(v.Accounts())
@@ -164,7 +164,7 @@ func (m *Manager) ContinueAsNewCircle(ctx context.Context, name string, with []i
 	defer m.transitionMu.Unlock()
 	out := m.Exclusion()
 	if out == nil {
-		return nil, i18n.Refusal("not-out", "part.no.not-out")
+		return nil, i18n.Refusal("not-out", "split.no.not-out")
 	}
 	companions := slices.DeleteFunc(out.CoDepartedBoxes, func(b BoxInfo) bool { return !slices.Contains(with, b.ID) })
 	m.setCreatingCircle(true)
@@ -206,13 +206,13 @@ func (m *Manager) checkCompanions(ctx context.Context, companions BoxList) (_ *S
 	for _, b := range companions {
 		switch r, reqErr := m.sendRequest(ctx, b.ID, splitRequest{}); {
 		case reqErr != nil:
-			err = i18n.Refusal("away", "part.no.away", "house", b.HouseName)
+			err = i18n.Refusal("away", "split.no.away", "house", b.HouseName)
 		case r.ReplicaID != 0:
 			return r.toSuccessorCircle(b), nil
 		case r.RequesterExcluded:
-			err = i18n.Refusal("without", "part.no.without", "house", b.HouseName)
+			err = i18n.Refusal("without", "split.no.without", "house", b.HouseName)
 		case r.IsCreatingCircle:
-			err = i18n.Refusal("same-moment", "part.no.same-moment", "house", b.HouseName)
+			err = i18n.Refusal("same-moment", "split.no.same-moment", "house", b.HouseName)
 		}
 	}
 	return nil, err
@@ -223,7 +223,7 @@ func (m *Manager) createCircle(ctx context.Context, name string, companions BoxL
 		return err
 	}
 	if m.cfg.SupportedFormatLevel() < roster.KindBreakaway.RequiredFormatLevel() {
-		return i18n.Refusal("on-trial", "part.no.on-trial")
+		return i18n.Refusal("on-trial", "split.no.on-trial")
 	}
 	err := m.cfg.RaftNode.Refound(ctx, func(v circlestate.View) (roster.Change, error) {
 		r := v.Roster()

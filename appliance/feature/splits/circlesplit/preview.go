@@ -57,24 +57,24 @@ type AffectedOwner struct {
 // Translate names the affected files, albums, sites and buckets.
 func (o AffectedOwner) Translate(w *i18n.Translator) string {
 	if o.BucketCount > 0 {
-		buckets := w.Translate("part.buckets", "name", o.Name, "n", o.BucketCount)
+		buckets := w.Translate("split.buckets", "name", o.Name, "n", o.BucketCount)
 		if o.BucketCount = 0; o.SiteCount+o.AlbumCount == 0 && !o.ArePersonalFilesAffected {
 			return buckets
 		}
 		return w.JoinList([]string{buckets, o.Translate(w)})
 	}
-	switch sites := w.Translate("part.sites", "name", o.Name, "n", o.SiteCount); {
+	switch sites := w.Translate("split.sites", "name", o.Name, "n", o.SiteCount); {
 	case o.SiteCount > 0 && o.AlbumCount == 0 && !o.ArePersonalFilesAffected:
 		return sites
 	case o.SiteCount > 0:
 		o.SiteCount = 0
-		return w.Translate("part.with-sites", "things", o.Translate(w), "sites", sites)
+		return w.Translate("split.with-sites", "things", o.Translate(w), "sites", sites)
 	case o.AlbumCount == 0:
-		return w.Translate("part.files", "name", o.Name)
+		return w.Translate("split.files", "name", o.Name)
 	case o.ArePersonalFilesAffected:
-		return w.Translate("part.files.albums", "name", o.Name, "n", o.AlbumCount)
+		return w.Translate("split.files.albums", "name", o.Name, "n", o.AlbumCount)
 	}
-	return w.Translate("part.albums", "name", o.Name, "n", o.AlbumCount)
+	return w.Translate("split.albums", "name", o.Name, "n", o.AlbumCount)
 }
 
 // HasOneSidedData reports whether some user's files would exist on only one side of the circle
@@ -117,13 +117,13 @@ func (preview Preview) DescribeOneSidedData(w *i18n.Translator) (lines []string)
 			what = append(what, h.Translate(w))
 		}
 		if len(what) > 0 {
-			lines = append(lines, w.Translate("part.only", "houses", at.Translate(w), "what", w.JoinList(what)))
+			lines = append(lines, w.Translate("split.only", "houses", at.Translate(w), "what", w.JoinList(what)))
 		}
 	}
 	addLine(preview.LeavingBoxes, preview.OwnersOnlyOnLeavingSide)
 	addLine(preview.StayingBoxes, preview.OwnersOnlyOnStayingSide)
 	if len(lines) == 0 {
-		return []string{w.Translate("part.both")}
+		return []string{w.Translate("split.both")}
 	}
 	return lines
 }
@@ -133,17 +133,17 @@ func (preview Preview) DescribeSigners(w *i18n.Translator) string {
 	if preview.SignaturesNeeded == 0 || len(preview.PendingSignersWithoutKey) == 0 {
 		return preview.describeRequiredSignatures(w)
 	}
-	return preview.describeRequiredSignatures(w) + " " + w.Translate("signs.wordless", "names", FormatUserNames(w, preview.PendingSignersWithoutKey))
+	return preview.describeRequiredSignatures(w) + " " + w.Translate("signatures.wordless", "names", FormatUserNames(w, preview.PendingSignersWithoutKey))
 }
 
 func (preview Preview) describeRequiredSignatures(w *i18n.Translator) string {
 	switch {
 	case preview.SignaturesNeeded == 0:
-		return w.Translate("part.signed.all", "houses", preview.StayingBoxes.Translate(w))
+		return w.Translate("split.signed.all", "houses", preview.StayingBoxes.Translate(w))
 	case preview.SignaturesNeeded == len(preview.PendingSigners):
-		return w.Translate("part.signs.each", "names", FormatUserNames(w, preview.PendingSigners))
+		return w.Translate("split.signs.each", "names", FormatUserNames(w, preview.PendingSigners))
 	}
-	return w.Translate("part.signs.some", "names", FormatUserNames(w, preview.PendingSigners), "n", preview.SignaturesNeeded)
+	return w.Translate("split.signs.some", "names", FormatUserNames(w, preview.PendingSigners), "n", preview.SignaturesNeeded)
 }
 
 // CheckCanSign returns the reason why nobody can sign at the moment, or nil if signing is possible.
@@ -154,11 +154,11 @@ func (preview Preview) CheckCanSign(w *i18n.Translator) error {
 	}
 	switch {
 	case len(old) > 0:
-		return i18n.Refusal("old-box", "part.no.old-box", "boxes", w.JoinList(old))
+		return i18n.Refusal("old-box", "split.no.old-box", "boxes", w.JoinList(old))
 	case preview.TooFewHousesOnline:
-		return i18n.Refusal("apart", "part.no.apart")
+		return i18n.Refusal("apart", "split.no.apart")
 	case preview.SignaturesNeeded > len(preview.PendingSigners):
-		return i18n.Refusal("too-few", "part.no.too-few")
+		return i18n.Refusal("too-few", "split.no.too-few")
 	}
 	return nil
 }
@@ -186,7 +186,7 @@ func (m *Manager) Preview(ctx context.Context, boxes []string, keeper ident.Acco
 			return circle.ErrNotKeeper
 		}
 		if len(o.StayingBoxes) == 0 {
-			return i18n.Refusal("all", "part.no.all")
+			return i18n.Refusal("all", "split.no.all")
 		}
 		o.OutdatedBoxes, o.TooFewHousesOnline = newBoxList(r, v.BoxesBelowLevel(roster.KindSplit.RequiredFormatLevel())), partitioned
 		o.OwnersOnlyOnLeavingSide, o.OwnersOnlyOnStayingSide = ownersOnlyOnSide(v, report, o.LeavingBoxes, o.StayingBoxes), ownersOnlyOnSide(v, report, o.StayingBoxes, o.LeavingBoxes)
@@ -202,12 +202,12 @@ func (m *Manager) resolveBoxes(names []string) (boxes []ident.BoxID, _ error) {
 			return nil, err
 		}
 		if b.Status != roster.StatusActive && b.Status != roster.StatusLost {
-			return nil, i18n.Refusal("left", "part.no.left", "box", b.Name)
+			return nil, i18n.Refusal("left", "split.no.left", "box", b.Name)
 		}
 		boxes = append(boxes, b.ID)
 	}
 	if len(boxes) == 0 || len(boxes) > roster.MaxSplitBoxes {
-		return nil, i18n.Refusal("which", "part.no.which", "n", roster.MaxSplitBoxes)
+		return nil, i18n.Refusal("which", "split.no.which", "n", roster.MaxSplitBoxes)
 	}
 	return boxes, nil
 }

@@ -109,7 +109,7 @@ func (m *Manager) ChooseSide(ctx context.Context, login string, stay circlestate
 	}
 	s, ok := m.SplitForUser(acc.ID)
 	if !ok || !s.CanChoose(stay) {
-		return i18n.Refusal("no-choice", "part.no.no-choice")
+		return i18n.Refusal("no-choice", "split.no.no-choice")
 	}
 	side := circlestate.SideChoice{Account: acc.ID, SplitRosterRev: s.splitRosterRevision, ChosenSide: stay, ChosenAt: max(m.cfg.Now().UnixMilli(), s.chosenAt+1)}
 	if stay != circlestate.StayOnBothSides {

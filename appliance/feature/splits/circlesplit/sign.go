@@ -75,7 +75,7 @@ func (m *Manager) Withdraw(ctx context.Context, boxes []string, keeper ident.Acc
 		return err
 	}
 	if !o.IsSignedBy(keeper) {
-		return i18n.Refusal("not-signed", "part.no.not-signed")
+		return i18n.Refusal("not-signed", "split.no.not-signed")
 	}
 	for err == nil && o.IsSignedBy(keeper) { // keepers who signed at the same time may have opened duplicate split requests
 		if _, err = m.propose(ctx, circlestate.Command{DropPetition: &circlestate.DropPetition{ID: o.petitionID, Account: keeper}}); err == nil {
@@ -126,7 +126,7 @@ func (m *Manager) placeReplica(ctx context.Context, space ident.ShardID, owner A
 			return err
 		}
 	}
-	return i18n.Refusal("nobody-takes", "part.no.nobody-takes", "name", owner.Name)
+	return i18n.Refusal("nobody-takes", "split.no.nobody-takes", "name", owner.Name)
 }
 
 // nextPlacementCommand returns the next command needed to get a replica of a space onto one of the
@@ -140,7 +140,7 @@ func nextPlacementCommand(v circlestate.View, space ident.ShardID, owner Affecte
 		return v.Roster().IsActive(b.ID) && !settings.IsRetiring && !slices.Contains(settings.RefusedAccounts, s.OwnerID)
 	})
 	if i < 0 {
-		return c, i18n.Refusal("nobody-takes", "part.no.nobody-takes", "name", owner.Name)
+		return c, i18n.Refusal("nobody-takes", "split.no.nobody-takes", "name", owner.Name)
 	}
 	if s.WantedCopies() == 1 {
 		s.DesiredCopyCount = 2

@@ -107,7 +107,7 @@ func isDraftSetting(line string) bool {
 // "publish: false" (Obsidian) and "status: draft" (Pelican), in every supported language.
 func marksDraft(name, value string) bool {
 	is := func(key, word string) bool { return indexInWordList(key, word) >= 0 }
-	return is("press.set.draft", name) && is("press.set.true", value) ||
-		is("press.set.published", name) && is("press.set.false", value) ||
-		is("press.set.status", name) && is("press.set.draft", value)
+	return is("site-page.set.draft", name) && is("site-page.set.true", value) ||
+		is("site-page.set.published", name) && is("site-page.set.false", value) ||
+		is("site-page.set.status", name) && is("site-page.set.draft", value)
 }

@@ -54,7 +54,9 @@ type DetailRow struct {
 }
 
 // Colours returns the colours that a page can have. The first is the default.
-func Colours() []string { return strings.Split(i18n.English().Translate("press.set.colours"), ", ") }
+func Colours() []string {
+	return strings.Split(i18n.English().Translate("site-page.set.colours"), ", ")
+}
 
 // EditablePage is a document that is open in an Editor.
 type EditablePage struct {
@@ -145,20 +147,20 @@ func (p *EditablePage) Source(f Fields, w *i18n.Translator) string {
 	}
 	hasHeadline := strings.Contains(headline, "#")
 	if p.settings.title() != "" && p.settings.title() == p.Title {
-		set("press.set.title", p.Title, f.Title)
+		set("site-page.set.title", p.Title, f.Title)
 	}
 	if f.Title != p.Title && (hasHeadline || p.Title == "") {
 		headline = headline[:len(headline)-len(strings.TrimLeft(headline, "\n"))] + Headline(f.Title)
 	}
-	set("press.set.description", p.Description, f.Description)
-	set("press.set.date", p.Date, f.Date)
+	set("site-page.set.description", p.Description, f.Description)
+	set("site-page.set.date", p.Date, f.Date)
 	if f.Colour == "" || slices.Contains(Colours(), f.Colour) {
-		set("press.set.colour", p.Colour, f.Colour)
+		set("site-page.set.colour", p.Colour, f.Colour)
 	}
 	// The editor shows malformed front matter as text. Reformatting that text, or adding a title
 	// above it, must not publish a draft.
 	if IsDraft(p.frontMatterSource+p.headlineSource+p.Body) && !IsDraft(joinLines(joinLines(front, headline), body)) {
-		set("press.set.draft", "", "true")
+		set("site-page.set.draft", "", "true")
 	}
 	return joinLines(joinLines(front, headline), body)
 }

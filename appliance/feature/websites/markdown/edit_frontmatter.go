@@ -31,8 +31,8 @@ func withSetting(front, key, value string, w *i18n.Translator) string {
 		}
 		lines = slices.Insert(lines, at, settingLine(name, isTOML))
 	}
-	if i := slices.Index(Colours(), value); i >= 0 && key == "press.set.colour" {
-		value = strings.Split(language.Translate("press.set.colours"), ", ")[i]
+	if i := slices.Index(Colours(), value); i >= 0 && key == "site-page.set.colour" {
+		value = strings.Split(language.Translate("site-page.set.colours"), ", ")[i]
 	}
 	if value == "" {
 		lines = slices.Delete(lines, at, at+1)

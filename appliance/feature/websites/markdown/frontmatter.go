@@ -100,8 +100,8 @@ func unquote(s string) string {
 }
 
 func (m frontMatter) hasKnownSetting() bool {
-	return slices.ContainsFunc([]string{m.title(), m.description(), m.lookup("press.set.date"), m.lookup("press.set.lang"),
-		m.lookup("press.set.colour"), m.menuLabel(), m.lookup("press.set.draft"), m.lookup("press.set.published"), m["layout"], m["tags"]}, func(s string) bool { return s != "" })
+	return slices.ContainsFunc([]string{m.title(), m.description(), m.lookup("site-page.set.date"), m.lookup("site-page.set.lang"),
+		m.lookup("site-page.set.colour"), m.menuLabel(), m.lookup("site-page.set.draft"), m.lookup("site-page.set.published"), m["layout"], m["tags"]}, func(s string) bool { return s != "" })
 }
 
 // lookup returns the value of a front matter setting. Authors may write the name of a setting in
@@ -125,16 +125,18 @@ func (m frontMatter) findName(key string) (string, *i18n.Translator) {
 	return "", nil
 }
 
-func (m frontMatter) title() string       { return m.lookup("press.set.title") }
-func (m frontMatter) description() string { return m.lookup("press.set.description") }
-func (m frontMatter) menuLabel() string   { return m.lookup("press.set.menu") }
+func (m frontMatter) title() string       { return m.lookup("site-page.set.title") }
+func (m frontMatter) description() string { return m.lookup("site-page.set.description") }
+func (m frontMatter) menuLabel() string   { return m.lookup("site-page.set.menu") }
 
 // isUnlisted reports whether the page asks to be left out of all menus and lists.
-func (m frontMatter) isUnlisted() bool { return indexInWordList("press.set.no", m.menuLabel()) >= 0 }
+func (m frontMatter) isUnlisted() bool {
+	return indexInWordList("site-page.set.no", m.menuLabel()) >= 0
+}
 
 // lang returns the language tag of the page, or "" if it is missing or invalid.
 func (m frontMatter) lang() string {
-	if lang := strings.ReplaceAll(m.lookup("press.set.lang"), "_", "-"); langTagPattern.MatchString(lang) {
+	if lang := strings.ReplaceAll(m.lookup("site-page.set.lang"), "_", "-"); langTagPattern.MatchString(lang) {
 		return strings.ToLower(lang[:2]) + lang[2:]
 	}
 	return ""
@@ -142,7 +144,7 @@ func (m frontMatter) lang() string {
 
 // colourClass returns the CSS class for the colour of the page, or "" if there is none.
 func (m frontMatter) colourClass() string {
-	i := indexInWordList("press.set.colours", m.lookup("press.set.colour"))
+	i := indexInWordList("site-page.set.colours", m.lookup("site-page.set.colour"))
 	if i < 0 {
 		return ""
 	}
@@ -165,7 +167,7 @@ func indexInWordList(key, word string) int {
 // name, or else the zero time. A date without a time means noon UTC, when nearly the whole world
 // has the same date.
 func (m frontMatter) date(name string) time.Time {
-	set := m.lookup("press.set.date")
+	set := m.lookup("site-page.set.date")
 	for _, layout := range []string{time.RFC3339, "2006-01-02 15:04:05 -0700", "2006-01-02 15:04:05", "2006-01-02 15:04"} {
 		if t, err := time.Parse(layout, set); err == nil {
 			return t
@@ -204,7 +206,7 @@ func guessLang(text string) (lang string) {
 	all := strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return !unicode.IsLetter(r) })
 	most := len(all) / 20
 	for _, w := range i18n.Languages() {
-		common, n := strings.Fields(w.Translate("press.common")), 0
+		common, n := strings.Fields(w.Translate("site-page.common")), 0
 		for _, word := range all {
 			if slices.Contains(common, word) {
 				n++

@@ -49,7 +49,7 @@ type Renderer struct {
 func New() *Renderer {
 	m := &Renderer{map[string]goldmark.Markdown{}, maxParseTime}
 	for _, w := range i18n.Languages() {
-		q := strings.Fields(w.Translate("press.quotes"))
+		q := strings.Fields(w.Translate("site-page.quotes"))
 		m.enginesByLang[w.Lang()] = goldmark.New(
 			goldmark.WithExtensions(extension.NewTable(extension.WithTableCellAlignMethod(extension.TableCellAlignAttribute)),
 				extension.Strikethrough, extension.Linkify, extension.TaskList, extension.Footnote,

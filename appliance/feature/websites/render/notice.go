@@ -28,7 +28,7 @@ func (n noticePage) applyTo(s *pageData, v site.Visit) *pageData {
 	s.Translator, s.Lang, s.Title = v.Translator, v.Translator.Lang(), n.Title
 	head := `<p class="lead">` + html.EscapeString(n.Text) + "</p>\n"
 	if n.ShowHomeLink {
-		head += fmt.Sprintf(`<p class="buttons"><a class="button" href="%s">%s</a></p>`, html.EscapeString(v.BasePath), html.EscapeString(v.Translator.Translate("press.home")))
+		head += fmt.Sprintf(`<p class="buttons"><a class="button" href="%s">%s</a></p>`, html.EscapeString(v.BasePath), html.EscapeString(v.Translator.Translate("site-page.home")))
 	}
 	s.Intro = template.HTML(head)
 	return s
@@ -59,7 +59,7 @@ func (sv *siteView) respondNotFound(ctx context.Context) (a response, err error)
 				return nil, err
 			}
 		}
-		return sv.executeLayout(noticePage{Title: v.Translator.Translate("press.missing"), Text: v.Translator.Translate("press.missing.text"), ShowHomeLink: true}.applyTo(s, v)), nil
+		return sv.executeLayout(noticePage{Title: v.Translator.Translate("site-page.missing"), Text: v.Translator.Translate("site-page.missing.text"), ShowHomeLink: true}.applyTo(s, v)), nil
 	})
 	a.errorStatus = http.StatusNotFound
 	return a, err
@@ -73,15 +73,15 @@ func (sv *siteView) respondNoHomePage(ctx context.Context) (response, error) {
 		return response{}, err
 	}
 	v := sv.visit
-	n := noticePage{Title: v.Site.Title, Text: v.Translator.Translate("press.soon")}
+	n := noticePage{Title: v.Site.Title, Text: v.Translator.Translate("site-page.soon")}
 	if len(o.pages) > 0 {
-		n.Text = v.Translator.Translate("press.pages")
+		n.Text = v.Translator.Translate("site-page.pages")
 	}
 	s := n.applyTo(&pageData{SiteTitle: v.Site.Title, StyleURL: sv.defaultStyleURL(v.BasePath)}, v)
 	if v.IsDraft || v.UserID != "" && v.Site.HasEditor(v.UserID) {
-		advice := v.Translator.Translate("press.no-index")
+		advice := v.Translator.Translate("site-page.no-index")
 		if sv.root.path == "" && !v.IsDraft {
-			advice = v.Translator.Translate("press.unpublished")
+			advice = v.Translator.Translate("site-page.unpublished")
 		}
 		s.Body = template.HTML(`<p class="note">` + html.EscapeString(advice) + "</p>")
 	}

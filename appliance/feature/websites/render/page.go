@@ -143,7 +143,7 @@ func (sv *siteView) pageDataFor(ctx context.Context, own markdown.Summary, urlPa
 func (d *pageData) setArticle(a *markdown.Article, origin string) {
 	d.HTMLAboveHeadline, d.Headline, d.Intro, d.Body = template.HTML(a.HTMLAboveHeadline), template.HTML(a.Headline), template.HTML(a.Intro), template.HTML(a.Body)
 	if a.IsRawSource {
-		d.Intro = template.HTML(`<p class="note">` + html.EscapeString(d.Translator.Translate("press.typed")) + "</p>")
+		d.Intro = template.HTML(`<p class="note">` + html.EscapeString(d.Translator.Translate("site-page.typed")) + "</p>")
 	}
 	if d.PreviewImageURL = a.PreviewImageURL; strings.HasPrefix(a.PreviewImageURL, "/") && !strings.HasPrefix(a.PreviewImageURL, "//") {
 		d.PreviewImageURL = origin + a.PreviewImageURL
@@ -198,7 +198,7 @@ func (sv *siteView) fillMenu(s *pageData, o *siteOutline, urlPath string) {
 	if len(others) == 0 && urlPath == "" {
 		return
 	}
-	s.Menu = []linkItem{{Href: sv.visit.BasePath, Title: cmp.Or(o.homeSummary.MenuLabel, s.Translator.Translate("press.first")), IsCurrent: urlPath == ""}}
+	s.Menu = []linkItem{{Href: sv.visit.BasePath, Title: cmp.Or(o.homeSummary.MenuLabel, s.Translator.Translate("site-page.first")), IsCurrent: urlPath == ""}}
 	for _, l := range others {
 		current := urlPath == l.urlPath || strings.HasPrefix(urlPath, strings.TrimSuffix(l.urlPath, "/")+"/")
 		s.Menu = append(s.Menu, linkItem{Href: sv.visit.BasePath + escapePath(l.urlPath), Title: cmp.Or(l.MenuLabel, l.Title), IsCurrent: current})
@@ -219,12 +219,12 @@ func (sv *siteView) fillPageList(s *pageData, o *siteOutline, urlPath string) {
 		}
 		return
 	}
-	s.ListTitle = s.Translator.Translate("press.news")
+	s.ListTitle = s.Translator.Translate("site-page.news")
 	for i, l := range o.datedPages("") {
 		if i < maxHomeNewsItems || l.parentPath() == "" {
 			s.ListedPages = append(s.ListedPages, sv.newLinkItem(s, l))
 		} else if first, _, _ := strings.Cut(l.urlPath, "/"); s.OlderNewsLink.Href == "" {
-			s.OlderNewsLink = linkItem{Href: sv.visit.BasePath + escapePath(first+"/"), Title: s.Translator.Translate("press.news.older")}
+			s.OlderNewsLink = linkItem{Href: sv.visit.BasePath + escapePath(first+"/"), Title: s.Translator.Translate("site-page.news.older")}
 		}
 	}
 }

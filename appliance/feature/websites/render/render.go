@@ -58,7 +58,7 @@ func (p *Renderer) ServeSite(w http.ResponseWriter, r *http.Request, v site.Visi
 	a, err := p.buildResponse(r, v)
 	if err != nil {
 		w.Header().Set("Retry-After", "10")
-		a = p.noticeResponse(v, http.StatusServiceUnavailable, noticePage{Title: v.Translator.Translate("press.away"), Text: v.Translator.Translate("press.away.text")})
+		a = p.noticeResponse(v, http.StatusServiceUnavailable, noticePage{Title: v.Translator.Translate("site-page.away"), Text: v.Translator.Translate("site-page.away.text")})
 	}
 	defer a.close()
 	a.send(w, r, v)
@@ -67,7 +67,7 @@ func (p *Renderer) ServeSite(w http.ResponseWriter, r *http.Request, v site.Visi
 // buildResponse builds the response from one consistent version of the site.
 func (p *Renderer) buildResponse(r *http.Request, v site.Visit) (response, error) {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
-		return p.noticeResponse(v, http.StatusMethodNotAllowed, noticePage{Title: v.Translator.Translate("press.form"), Text: v.Translator.Translate("press.form.text"), ShowHomeLink: true}), nil
+		return p.noticeResponse(v, http.StatusMethodNotAllowed, noticePage{Title: v.Translator.Translate("site-page.form"), Text: v.Translator.Translate("site-page.form.text"), ShowHomeLink: true}), nil
 	}
 	if v.Path == "/"+defaultStylePath {
 		return response{responseBody: p.defaultStyle, isImmutable: r.URL.Query().Get("v") == p.defaultStyle.etag}, nil

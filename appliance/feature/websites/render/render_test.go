@@ -164,7 +164,7 @@ func TestRenderer_PageETagCoversAllInputs(t *testing.T) {
 
 func TestRenderer_NotFoundPages(t *testing.T) {
 	w := newTestEnv(t, nil)
-	w.get("").WantStatus(404).WantInOrder("<h1>Eggs</h1>", "There’s nothing here yet").WantNo("@press.unpublished", "@press.no-index")
+	w.get("").WantStatus(404).WantInOrder("<h1>Eggs</h1>", "There’s nothing here yet").WantNo("@site-page.unpublished", "@site-page.no-index")
 	w.visit.IsDraft = true
 	w.putFiles(site.DraftDir, fileContents{"Shop.html": "<title>The &lt;shop&gt;</title>"})
 	w.get("").WantStatus(404).WantInOrder("no home page yet", "index.html", `href="/~eggs/Shop"`, "The &lt;shop&gt;")

@@ -52,10 +52,10 @@ type siteAddress struct {
 func (s *siteRequest) shareableAddresses() (list []siteAddress) {
 	baseURLs, house, key := linksui.NewBaseURLs(s.Request, s.WorkingDomain()), s.LocalBoxNames().House, s.linkKey()
 	for _, a := range s.SiteAccessGate.SiteURLs(s.R, s.site, baseURLs.Public, baseURLs.AnyHouse, baseURLs.ThisHouse) {
-		addr := siteAddress{s.Translate("door.house", "house", house), a.WithLinkKey(key), s.Translate("sites.only", "house", house)}
+		addr := siteAddress{s.Translate("login-address.house", "house", house), a.WithLinkKey(key), s.Translate("sites.only", "house", house)}
 		switch {
 		case strings.HasPrefix(a.URL, "https:"):
-			addr.Label, addr.reachabilityHint = s.Translate("door.world"), ""
+			addr.Label, addr.reachabilityHint = s.Translate("login-address.world"), ""
 		case baseURLs.AnyHouse != "" && strings.HasPrefix(a.URL, baseURLs.AnyHouse+"/"):
 			addr.Label, addr.reachabilityHint = s.Translate("sites.door.houses"), s.Translate("sites.houses")
 		}

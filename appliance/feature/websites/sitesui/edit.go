@@ -187,7 +187,7 @@ func (q *request) handleSave() error {
 	case err != nil:
 		f.Error = q.Translate("sites.unsaved") + " " + q.errorText(err)
 	case p.hasInvalidDate:
-		f.Error = q.Translate("sites.unsaved") + " " + q.Translate("starter.wrong.date")
+		f.Error = q.Translate("sites.unsaved") + " " + q.Translate("site-template.wrong.date")
 		return siteReq.renderEditForm(f, b)
 	case what == "source" || what == "fields":
 		return siteReq.renderEditForm(f, b)

@@ -108,10 +108,10 @@ func (p *Pages) orphanCards(q *page.Request, _ status.Report) (cards []page.Acti
 	list, _ := p.Sites.WithServices().OrphanedSpaces() // after an error, the next page load asks again
 	sites := slices.DeleteFunc(slices.Clone(list), circlestate.Space.IsService)
 	if n := len(sites); n > 0 {
-		cards = append(cards, page.ActionCard{Key: "sites-left", Heading: q.Translate("sites.left.head", "n", n), Text: q.Translate("sites.left.text"), ButtonPath: OrphansPath, ButtonLabel: q.Translate("deed.answer")})
+		cards = append(cards, page.ActionCard{Key: "sites-left", Heading: q.Translate("sites.left.head", "n", n), Text: q.Translate("sites.left.text"), ButtonPath: OrphansPath, ButtonLabel: q.Translate("action-card.answer")})
 	}
 	if n := len(list) - len(sites); n > 0 {
-		cards = append(cards, page.ActionCard{Key: "services-left", Heading: q.Translate("sites.left.services.head", "n", n), Text: q.Translate("sites.left.services.text"), ButtonPath: OrphansPath, ButtonLabel: q.Translate("deed.answer")})
+		cards = append(cards, page.ActionCard{Key: "services-left", Heading: q.Translate("sites.left.services.head", "n", n), Text: q.Translate("sites.left.services.text"), ButtonPath: OrphansPath, ButtonLabel: q.Translate("action-card.answer")})
 	}
 	return cards
 }

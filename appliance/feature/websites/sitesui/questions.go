@@ -35,17 +35,17 @@ func readAnswers(f *page.Form) templates.Answers {
 		switch q.Kind {
 		case templates.Email:
 			if answer, err = mail.CleanAddress(answer); err != nil {
-				f.AddError(q.Name, "starter.wrong.email")
+				f.AddError(q.Name, "site-template.wrong.email")
 			}
 		case templates.Date:
 			day, ok := userinput.Date(answer)
 			if answer = day.Format(time.DateOnly); !ok {
-				f.AddError(q.Name, "starter.wrong.date")
+				f.AddError(q.Name, "site-template.wrong.date")
 			}
 		case templates.Time:
 			clock, ok := userinput.TimeOfDay(answer)
 			if answer = clock.Format("15:04"); !ok {
-				f.AddError(q.Name, "starter.wrong.time")
+				f.AddError(q.Name, "site-template.wrong.time")
 			}
 		}
 		answers[q.Name] = answer

@@ -23,8 +23,8 @@ func addSharedAppFiles(files fstest.MapFS) {
 // appStarters returns the starter templates for sites in which visitors share data with each other.
 func appStarters() []Starter {
 	return []Starter{
-		{"shopping", "starter.shopping", "starter.shopping.about", nil},
-		{"event", "starter.event", "starter.event.about", nil},
-		{"poll", "starter.poll", "starter.poll.about", nil},
+		{"shopping", "site-template.shopping", "site-template.shopping.about", nil},
+		{"event", "site-template.event", "site-template.event.about", nil},
+		{"poll", "site-template.poll", "site-template.poll.about", nil},
 	}
 }

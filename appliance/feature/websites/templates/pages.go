@@ -2,30 +2,30 @@ package templates
 
 // markdownStarters returns the starter templates for sites that are written in Markdown.
 func markdownStarters() []Starter {
-	intro, email := Question{"intro", "starter.ask.intro", Line}, Question{"email", "starter.ask.email", Email}
+	intro, email := Question{"intro", "site-template.ask.intro", Line}, Question{"email", "site-template.ask.email", Email}
 	return []Starter{
-		{"page", "starter.page", "starter.page.about", []Question{
+		{"page", "site-template.page", "site-template.page.about", []Question{
 			intro,
-			{"about", "starter.ask.about", Paragraphs},
-			{"hours", "starter.ask.hours", Paragraphs},
-			{"address", "starter.ask.address", Line},
+			{"about", "site-template.ask.about", Paragraphs},
+			{"hours", "site-template.ask.hours", Paragraphs},
+			{"address", "site-template.ask.address", Line},
 			email,
 		}},
-		{"club", "starter.club", "starter.club.about", []Question{
+		{"club", "site-template.club", "site-template.club.about", []Question{
 			intro,
-			{"meetings", "starter.ask.meetings", Line},
-			{"place", "starter.ask.venue", Line},
-			{"joining", "starter.ask.joining", Paragraphs},
-			{"news", "starter.ask.news", Line},
+			{"meetings", "site-template.ask.meetings", Line},
+			{"place", "site-template.ask.venue", Line},
+			{"joining", "site-template.ask.joining", Paragraphs},
+			{"news", "site-template.ask.news", Line},
 			email,
 		}},
-		{"invitation", "starter.invitation", "starter.invitation.about", []Question{
-			{"date", "starter.ask.date", Date},
-			{"time", "starter.ask.time", Time},
-			{"place", "starter.ask.place", Line},
-			{"email", "starter.ask.replies", Email},
-			{"deadline", "starter.ask.deadline", Date},
-			{"message", "starter.ask.message", Paragraphs},
+		{"invitation", "site-template.invitation", "site-template.invitation.about", []Question{
+			{"date", "site-template.ask.date", Date},
+			{"time", "site-template.ask.time", Time},
+			{"place", "site-template.ask.place", Line},
+			{"email", "site-template.ask.replies", Email},
+			{"deadline", "site-template.ask.deadline", Date},
+			{"message", "site-template.ask.message", Paragraphs},
 		}},
 	}
 }

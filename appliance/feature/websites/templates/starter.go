@@ -50,7 +50,7 @@ type Starter struct {
 
 // Starters returns the templates for new sites in the order in which they are offered to users.
 func Starters() []Starter {
-	return slices.Concat(markdownStarters(), appStarters(), []Starter{{"empty", "starter.empty", "starter.empty.about", nil}})
+	return slices.Concat(markdownStarters(), appStarters(), []Starter{{"empty", "site-template.empty", "site-template.empty.about", nil}})
 }
 
 // Find returns the starter template with the given ID. It returns [fs.ErrNotExist] if [Starters]

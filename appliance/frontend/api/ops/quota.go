@@ -44,9 +44,9 @@ func (s Quotas) get(ctx context.Context, by api.Caller, _ api.None) (boxapi.BoxQ
 	w, box, names := by.Translator, report.BoxByID(s.Circle.BoxID()), account.DisplayNames(accounts)
 	quota := boxapi.BoxQuota{LimitBytes: box.QuotaBytes, BytesUsedByNonKeepers: box.OthersBytes, LimitUnconfirmed: box.QuotaUnconfirmed, Users: []boxapi.UserQuota{}}
 	quota.KeeperShare = s.Circle.KeeperShare()
-	quota.Message = cmp.Or(report.DescribeBoxQuota(w, box.ID), w.Translate("room.given.all"))
+	quota.Message = cmp.Or(report.DescribeBoxQuota(w, box.ID), w.Translate("quota.given.all"))
 	if quota.KeeperShare > circle.MinKeeperShare {
-		quota.Message = strings.TrimSpace(report.DescribeBoxQuota(w, box.ID) + " " + w.Translate("room.reserved", "percent", quota.KeeperShare))
+		quota.Message = strings.TrimSpace(report.DescribeBoxQuota(w, box.ID) + " " + w.Translate("quota.reserved", "percent", quota.KeeperShare))
 	}
 	for _, a := range accounts {
 		if p, known := report.Quotas.ByUser[a.ID]; known {
@@ -64,9 +64,9 @@ func (s Quotas) set(ctx context.Context, by api.Caller, in boxapi.SetQuotaReques
 	bytes := *cmp.Or(in.LimitBytes, new(int64))
 	switch {
 	case slices.Min(slices.AppendSeq([]int64{bytes}, maps.Values(in.UserLimits))) < 0:
-		err = i18n.Refusal(api.CodeBadRequest, "room.no.negative")
+		err = i18n.Refusal(api.CodeBadRequest, "quota.no.negative")
 	case in.UserLimits != nil && (in.Login != "" || in.LimitBytes != nil):
-		err = i18n.Refusal(api.CodeBadRequest, "room.no.both")
+		err = i18n.Refusal(api.CodeBadRequest, "quota.no.both")
 	case in.UserLimits != nil:
 		err = s.setUserQuotas(ctx, by, in.UserLimits, true)
 	case in.Login != "":
@@ -112,10 +112,10 @@ func (s Quotas) setUserQuotas(ctx context.Context, by api.Caller, limits map[str
 		return err
 	}
 	if waiting := report.Quotas.DescribePendingUpdates(by.Translator); waiting != "" {
-		return i18n.Refusal(api.CodeBadRequest, "room.no.update-first", "reason", waiting)
+		return i18n.Refusal(api.CodeBadRequest, "quota.no.update-first", "reason", waiting)
 	}
 	if _, named := quotas[by.Account]; named {
-		return i18n.Refusal(api.CodeBadRequest, "room.no.keeper")
+		return i18n.Refusal(api.CodeBadRequest, "quota.no.keeper")
 	}
 	return s.Circle.UpdateBoxSettings(ctx, by.Account, func(w *circlestate.BoxSettings) {
 		if replaceAll || w.AccountQuotas == nil {

@@ -50,7 +50,7 @@ func (s System) describe(_ context.Context, by api.Caller, _ api.None) (boxapi.B
 
 func (s System) reset(context.Context, api.Caller, api.None) error {
 	if s.BoxInfo().DegradedReason.IsZero() {
-		return i18n.Refusal("not-stuck", "stuck.command.not")
+		return i18n.Refusal("not-stuck", "degraded.command.not")
 	}
 	return s.Reset()
 }

@@ -126,7 +126,7 @@ func (p *Pages) handleChange(q *page.Request, f *page.Form) error {
 		name = f.Get("other")
 	}
 	if name == "" {
-		f.AddError("other", "need.other")
+		f.AddError("other", "required.other")
 		return rerender(f)
 	}
 	if invalid := p.WifiController.JoinNetwork(name, f.Get("wifi-password"), f.Get("hidden") != ""); invalid != "" {

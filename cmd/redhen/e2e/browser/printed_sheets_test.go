@@ -32,11 +32,11 @@ func (p *phoneBrowser) wantOneSheet(name string) {
 // encryption. These boxes can have neither, so the parts are copied from fridge.html.
 func (p *phoneBrowser) addOptionalCardParts(tr *i18n.Translator) {
 	const domain = "the-riverside-circle.dedyn.io"
-	address := fmt.Sprintf("<div><dt>%s</dt><dd><strong>%s</strong></dd></div>", tr.Translate("fridge.world"), domain)
+	address := fmt.Sprintf("<div><dt>%s</dt><dd><strong>%s</strong></dd></div>", tr.Translate("emergency-card.world"), domain)
 	figure := `<figure class="qr">` + string(testkit.Value(qr.Encode("https://"+domain+"/")).SVG()) + "</figure>"
 	evalJS[bool](p, fmt.Sprintf(`document.querySelector(".ways-in dl").insertAdjacentHTML("beforeend", %q),
 		document.querySelector(".ways-in").insertAdjacentHTML("beforeend", %q),
-		document.querySelector(".todo li:last-child").append(%q), true`, address, figure, " "+tr.Translate("fridge.locked")))
+		document.querySelector(".todo li:last-child").append(%q), true`, address, figure, " "+tr.Translate("emergency-card.locked")))
 }
 
 // TestPrintedSheets_FitOnePage prints the emergency card and the backup code in each language while
@@ -58,7 +58,7 @@ func TestPrintedSheets_FitOnePage(t *testing.T) {
 			suffix := fmt.Sprintf("-%d-%s", houses, tr.Lang())
 			p.setLanguage(tr.Lang())
 			p.navigate(mill.URL() + "/me/card")
-			p.waitForText(tr.Translate("fridge.fire"))
+			p.waitForText(tr.Translate("emergency-card.fire"))
 			p.addOptionalCardParts(tr)
 			p.wantOneSheet("fridge" + suffix)
 			p.navigate(codeURL)

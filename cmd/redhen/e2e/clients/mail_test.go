@@ -215,7 +215,7 @@ func (c *testCircle) configureMail(m *mailServer, post func(string, ...string) s
 		c.t.Errorf("to nobody:\n%s", page)
 	}
 	post("/me/tell", "mail", "")
-	if page := c.formPoster(1, testUser)("/me/tell/stop"); pagetest.Contains(page, "@tell.server.stopped") {
+	if page := c.formPoster(1, testUser)("/me/tell/stop"); pagetest.Contains(page, "@alerts.server.stopped") {
 		c.t.Error("somebody without a box ends the mail of all")
 	}
 }

@@ -34,8 +34,8 @@ func (a *app) logInWithCircle(user, loginPath string) (browser, pagetest.Respons
 	b := a.newVisitor()
 	a.await("the program leads to the circle's login", b.shows(a.origin()+loginPath, "Log in"))
 	p := b.Get(a.origin()+loginPath).Submit("Log in", "login", user, "password", password).WantStatus(200)
-	if p.Has("button", "@usher.yes") && p.Has("link", "@usher.no") { // managers are not asked
-		p = p.Submit("@usher.yes").WantStatus(200)
+	if p.Has("button", "@site-consent.yes") && p.Has("link", "@site-consent.no") { // managers are not asked
+		p = p.Submit("@site-consent.yes").WantStatus(200)
 	}
 	if _, target, ok := strings.Cut(p.Header.Get("Refresh"), "url="); ok {
 		p = b.Get(target).WantStatus(200)
