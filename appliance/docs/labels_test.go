@@ -75,8 +75,9 @@ func quotesMessage(label string, messages []string) bool {
 // englishMessages returns the text of all English messages, with "…" for placeholders and numbers.
 func englishMessages(t *testing.T) (messages []string) {
 	t.Helper()
-	names, _ := filepath.Glob("../i18n/en/*.txt") // the pattern is valid
-	for _, name := range names {
+	shared, _ := filepath.Glob("../i18n/en/*.txt") // the patterns are valid
+	ofFeatures, _ := filepath.Glob("../feature/*/messages/en/*.txt")
+	for _, name := range slices.Concat(shared, ofFeatures) {
 		content, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)

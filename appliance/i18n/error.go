@@ -2,6 +2,7 @@ package i18n
 
 import (
 	"cmp"
+	"fmt"
 	"net/http"
 )
 
@@ -65,3 +66,22 @@ func (e *Error) TranslateForCommand(tr *Translator) string {
 
 // Code returns the code that programs receive.
 func (e *Error) Code() string { return cmp.Or(e.StableCode, "bad-request") }
+
+// Wrap is like [fmt.Errorf] with one %w for each of errs, but formats its text only on demand. A
+// feature needs it for package-level errors, which are created before its messages are added.
+func Wrap(format string, errs ...error) error { return &wrapper{format: format, errs: errs} }
+
+type wrapper struct {
+	format string
+	errs   []error
+}
+
+func (w *wrapper) Error() string {
+	var args []any
+	for _, err := range w.errs {
+		args = append(args, err)
+	}
+	return fmt.Errorf(w.format, args...).Error()
+}
+
+func (w *wrapper) Unwrap() []error { return w.errs }

@@ -75,8 +75,8 @@ func stringLiterals(file *ast.File) (literals []string) {
 	return literals
 }
 
-// findMissingKeys returns the keys in the sources that no message has, and how many it has checked.
-func findMissingKeys(t *testing.T, sources map[string]string) (missing []keyUse, checked int) {
+// findKeyUses returns the keys that the sources request, and their strings that look like a key.
+func findKeyUses(t *testing.T, sources map[string]string) map[keyUse]bool {
 	finder := newKeyFinder(t, sources)
 	uses := finder.find()
 	literals := map[string][]string{}
@@ -97,6 +97,13 @@ func findMissingKeys(t *testing.T, sources map[string]string) (missing []keyUse,
 			}
 		}
 	}
+	return uses
+}
+
+// findMissingKeys returns the keys in the sources that no message has, and how many it has checked.
+func findMissingKeys(t *testing.T, sources map[string]string) (missing []keyUse, checked int) {
+	keys := slices.Sorted(English().Keys())
+	uses := findKeyUses(t, sources)
 	for use := range uses {
 		if !matchesAny(keys, use.key) {
 			missing = append(missing, use)
@@ -116,9 +123,9 @@ func hasPrefix(sorted []string, prefix string) bool {
 	return i < len(sorted) && strings.HasPrefix(sorted[i], prefix)
 }
 
-// matchesAny reports whether a key exists, or for one with unknown parts, whether any key fits.
+// matchesAny reports whether the sorted keys have a key, or for one with unknown parts, one that fits.
 func matchesAny(keys []string, key string) bool {
-	if key == "" || English().HasMessage(strings.Trim(key, unknown)) && !strings.Contains(strings.Trim(key, unknown), unknown) {
+	if _, found := slices.BinarySearch(keys, strings.Trim(key, unknown)); found || key == "" {
 		return true
 	}
 	if !strings.Contains(key, unknown) {

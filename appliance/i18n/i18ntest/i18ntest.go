@@ -3,7 +3,9 @@
 package i18ntest
 
 import (
+	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"sync"
 
@@ -30,5 +32,14 @@ var featuresDir = sync.OnceValue(func() string {
 func AddMessages(features ...string) {
 	for _, name := range features {
 		i18n.AddMessages(name, os.DirFS(filepath.Join(featuresDir(), name, "messages")))
+	}
+}
+
+// AddAllMessages adds the messages of every feature. It is for the few tests over all messages,
+// which any change to a message reruns.
+func AddAllMessages() {
+	folders, _ := fs.Glob(os.DirFS(featuresDir()), "*/messages") // the pattern is valid
+	for _, dir := range folders {
+		AddMessages(path.Dir(dir))
 	}
 }

@@ -4,13 +4,13 @@ import (
 	"bufio"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"io/fs"
 	"slices"
 	"time"
 
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/feature/backups/store"
+	"redhen/appliance/i18n"
 	"redhen/provision/wire"
 	"redhen/raftnode/network/transport"
 )
@@ -57,7 +57,7 @@ const (
 
 var (
 	errMalformed    = errors.New("malformed message")
-	errTooManyNames = fmt.Errorf("%w: too many names", errMalformed)
+	errTooManyNames = i18n.Wrap("%w: too many names", errMalformed)
 )
 
 // replyErrors lists the outcomes of a request. New ones must be appended.

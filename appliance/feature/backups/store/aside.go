@@ -15,12 +15,13 @@ import (
 	"time"
 
 	"redhen/appliance/feature/backups/format"
+	"redhen/appliance/i18n"
 )
 
 // maxAsideFiles keeps the history within one frame of the index. Senders can use up only half of it.
 const maxAsideFiles = 50_000
 
-var errNoSlot = fmt.Errorf("too many files are set aside: %w", format.ErrDamaged)
+var errNoSlot = i18n.Wrap("too many files are set aside: %w", format.ErrDamaged)
 
 // asideFile is the bookkeeping for an object's file that was unreadable or replaced. The file stays
 // in its directory, and its name gains a dot and a slot number.

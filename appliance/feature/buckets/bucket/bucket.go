@@ -6,7 +6,6 @@ package bucket
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -37,9 +36,9 @@ var (
 	ErrInvalidRole    = i18n.Refusal("invalid-role", "bucket.error.invalid-role")
 	ErrNotProtected   = i18n.Refusal("not-protected", "bucket.error.not-protected")
 	ErrServiceRunning = i18n.Refusal("service-running", "bucket.error.service-running")
-	ErrTooManyKeys    = fmt.Errorf("%w: %w", space.ErrLimitExceeded, i18n.Refusal("too-many-keys", "bucket.error.too-many-keys", "n", circlestate.MaxAppPasswords))
-	ErrTooManyBuckets = fmt.Errorf("%w: %w", space.ErrLimitExceeded, i18n.Refusal("too-many-buckets", "bucket.error.too-many-buckets", "n", MaxBucketsPerUser))
-	ErrProtected      = fmt.Errorf("%w: the bucket is protected", ErrAccessDenied)
+	ErrTooManyKeys    = i18n.Wrap("%w: %w", space.ErrLimitExceeded, i18n.Refusal("too-many-keys", "bucket.error.too-many-keys", "n", circlestate.MaxAppPasswords))
+	ErrTooManyBuckets = i18n.Wrap("%w: %w", space.ErrLimitExceeded, i18n.Refusal("too-many-buckets", "bucket.error.too-many-buckets", "n", MaxBucketsPerUser))
+	ErrProtected      = i18n.Wrap("%w: the bucket is protected", ErrAccessDenied)
 )
 
 // Buckets manages the buckets of a circle. A member with [circlestate.PermissionView] may read

@@ -14,8 +14,11 @@ import (
 	"strings"
 	"testing"
 
+	"redhen/appliance/i18n/i18ntest"
 	"redhen/provision/testtier/testkit"
 )
+
+func init() { i18ntest.AddAllMessages() }
 
 var (
 	keyPattern = regexp.MustCompile(`^@(\w\w:)?[a-z][a-z0-9.-]*([|~]|$)`)

@@ -1,0 +1,5 @@
+package websites_test
+
+import "redhen/appliance/i18n/i18ntest"
+
+func init() { i18ntest.AddMessages("calendars", "sharing", "sitehost", "websites") }
