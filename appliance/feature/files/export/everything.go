@@ -39,9 +39,7 @@ func (s *Source) reactions() *album.ReactionStore {
 
 // nameOf returns the display name of a user, or else the account ID.
 func (s *Source) nameOf(id ident.AccountID) string {
-	names := circlestate.Read(s.Node, func(v circlestate.View) map[ident.AccountID]string { // on error, the ID stands for the name
-		return account.DisplayNames(v.Accounts())
-	})
+	names := account.DisplayNames(circlestate.Read(s.Node, circlestate.View.Accounts))
 	if name, ok := names[id]; ok {
 		return name
 	}
