@@ -15,6 +15,7 @@ func init() {
 		"imports",
 		"losthouse",
 		"maintenance",
+		"merges",
 		"photos",
 		"quotas",
 		"remoteaccess",
