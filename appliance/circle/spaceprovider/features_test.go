@@ -5,17 +5,28 @@ package spaceprovider_test
 import (
 	"testing"
 
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/core"
 	"redhen/appliance/feature/albums"
 	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/apps"
+	"redhen/appliance/feature/sharing/sharingtest"
 )
 
-// newSimulation returns a simulated network whose boxes have all features, unless cfg names others.
+// testFeatures returns the features that the tests of this package need.
+func testFeatures(*appliancetest.Box) core.FeatureList {
+	return core.FeatureList{New: newFeatures, Early: []core.EarlyHooks{apps.Early}}
+}
+
+func newFeatures(c *core.Core) []core.Module {
+	base := sharingtest.NewBase(c)
+	return base.With(apps.New(c, base.Albums, base.Sharing))
+}
+
+// newSimulation returns a simulated network whose boxes have testFeatures, unless cfg names others.
 func newSimulation(t testing.TB, cfg appliancetest.Config) *appliancetest.Env {
 	if cfg.Features == nil {
-		cfg.Features = func(*appliancetest.Box) core.FeatureList { return appliance.Features(appliance.Options{}) }
+		cfg.Features = testFeatures
 	}
 	return appliancetest.New(t, cfg)
 }

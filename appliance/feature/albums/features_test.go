@@ -5,19 +5,19 @@ package albums_test
 import (
 	"testing"
 
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/core"
 	"redhen/appliance/feature/albums"
 	"redhen/appliance/feature/albums/album"
-	"redhen/provision/testtier/testkit"
 )
 
-var must = testkit.Must
-
-// testFeatures gives a box all features.
+// testFeatures returns the features that the tests of this package need.
 func testFeatures(*appliancetest.Box) core.FeatureList {
-	return appliance.Features(appliance.Options{})
+	return core.FeatureList{New: newFeatures}
+}
+
+func newFeatures(c *core.Core) []core.Module {
+	return []core.Module{albums.New(c)}
 }
 
 // newSimulation returns a simulated network whose boxes have testFeatures, unless cfg names others.

@@ -5,24 +5,55 @@ package backups_test
 import (
 	"testing"
 
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/core"
 	"redhen/appliance/feature/albums"
 	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/apps"
 	"redhen/appliance/feature/backups"
 	"redhen/appliance/feature/backups/backup"
 	"redhen/appliance/feature/backups/partner"
+	"redhen/appliance/feature/gifts"
 	"redhen/appliance/feature/handovers"
 	"redhen/appliance/feature/handovers/handover"
+	"redhen/appliance/feature/losthouse"
+	"redhen/appliance/feature/maintenance"
+	"redhen/appliance/feature/merges"
+	"redhen/appliance/feature/sharing/sharingtest"
+	"redhen/appliance/feature/splits"
 	"redhen/provision/testtier/testkit"
 )
 
 var must = testkit.Must
 
-// testFeatures gives a box all features.
+// testFeatures returns the features that the tests of this package need.
 func testFeatures(*appliancetest.Box) core.FeatureList {
-	return appliance.Features(appliance.Options{})
+	return featuresWith(backups.Options{})
+}
+
+// featuresWith is like testFeatures, with other options for this feature.
+func featuresWith(options backups.Options) core.FeatureList {
+	return core.FeatureList{
+		New:   func(c *core.Core) []core.Module { return newFeatures(c, options) },
+		Early: []core.EarlyHooks{apps.Early, backups.Early},
+	}
+}
+
+func newFeatures(c *core.Core, options backups.Options) []core.Module {
+	base := sharingtest.NewBase(c)
+	gift := gifts.New(c)
+	merge := merges.New(c)
+	upkeep := maintenance.New(c)
+	return base.With(
+		losthouse.New(c),
+		gift,
+		upkeep,
+		splits.New(c, base.Albums, upkeep),
+		merge,
+		handovers.New(c),
+		apps.New(c, base.Albums, base.Sharing),
+		backups.New(c, options, gift, merge),
+	)
 }
 
 // newSimulation returns a simulated network whose boxes have testFeatures, unless cfg names others.
@@ -47,8 +78,4 @@ func partnersOf(b appliancetest.AnyBox) *partner.Service {
 
 func handoverManagerOf(b appliancetest.AnyBox) *handover.Manager {
 	return appliancetest.Module[*handovers.Module](b).Manager
-}
-
-func featuresWith(options backups.Options) core.FeatureList {
-	return appliance.Features(appliance.Options{Backups: options})
 }

@@ -3,19 +3,24 @@
 package buckets_test
 
 import (
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/core"
 	"redhen/appliance/feature/buckets"
 	"redhen/appliance/feature/buckets/bucket"
+	"redhen/appliance/feature/sharing/sharingtest"
 	"redhen/provision/testtier/testkit"
 )
 
 var must = testkit.Must
 
-// testFeatures gives a box all features.
+// testFeatures returns the features that the tests of this package need.
 func testFeatures(*appliancetest.Box) core.FeatureList {
-	return appliance.Features(appliance.Options{})
+	return core.FeatureList{New: newFeatures, Early: []core.EarlyHooks{buckets.Early}}
+}
+
+func newFeatures(c *core.Core) []core.Module {
+	base := sharingtest.NewBase(c)
+	return base.With(buckets.New(c, base.Files))
 }
 
 func bucketsOf(b appliancetest.AnyBox) bucket.Buckets {

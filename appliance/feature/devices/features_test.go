@@ -5,19 +5,26 @@ package devices_test
 import (
 	"testing"
 
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/core"
 	"redhen/appliance/feature/albums"
 	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/apps"
+	"redhen/appliance/feature/devices"
+	"redhen/appliance/feature/sharing/sharingtest"
 	"redhen/provision/testtier/testkit"
 )
 
 var must = testkit.Must
 
-// testFeatures gives a box all features.
+// testFeatures returns the features that the tests of this package need.
 func testFeatures(*appliancetest.Box) core.FeatureList {
-	return appliance.Features(appliance.Options{})
+	return core.FeatureList{New: newFeatures, Early: []core.EarlyHooks{apps.Early}}
+}
+
+func newFeatures(c *core.Core) []core.Module {
+	base := sharingtest.NewBase(c)
+	return base.With(devices.New(c, base.Files), apps.New(c, base.Albums, base.Sharing))
 }
 
 // newSimulation returns a simulated network whose boxes have testFeatures, unless cfg names others.

@@ -5,19 +5,25 @@ package files_test
 import (
 	"testing"
 
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/core"
 	"redhen/appliance/feature/albums"
 	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/files"
+	"redhen/appliance/feature/photos"
 	"redhen/provision/testtier/testkit"
 )
 
 var must = testkit.Must
 
-// testFeatures gives a box all features.
+// testFeatures returns the features that the tests of this package need.
 func testFeatures(*appliancetest.Box) core.FeatureList {
-	return appliance.Features(appliance.Options{})
+	return core.FeatureList{New: newFeatures}
+}
+
+func newFeatures(c *core.Core) []core.Module {
+	album := albums.New(c)
+	return []core.Module{album, files.New(c, album, photos.NewLibrary(c, album))}
 }
 
 // newSimulation returns a simulated network whose boxes have testFeatures, unless cfg names others.

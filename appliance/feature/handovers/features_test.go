@@ -5,16 +5,31 @@ package handovers_test
 import (
 	"testing"
 
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/core"
+	"redhen/appliance/feature/albums"
 	"redhen/appliance/feature/handovers"
 	"redhen/appliance/feature/handovers/handover"
+	"redhen/appliance/feature/losthouse"
+	"redhen/appliance/feature/maintenance"
+	"redhen/appliance/feature/splits"
 )
 
-// testFeatures gives a box all features.
+// testFeatures returns the features that the tests of this package need.
 func testFeatures(*appliancetest.Box) core.FeatureList {
-	return appliance.Features(appliance.Options{})
+	return core.FeatureList{New: newFeatures}
+}
+
+func newFeatures(c *core.Core) []core.Module {
+	album := albums.New(c)
+	upkeep := maintenance.New(c)
+	return []core.Module{
+		album,
+		losthouse.New(c),
+		upkeep,
+		splits.New(c, album, upkeep),
+		handovers.New(c),
+	}
 }
 
 // newSimulation returns a simulated network whose boxes have testFeatures, unless cfg names others.

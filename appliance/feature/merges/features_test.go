@@ -3,19 +3,33 @@
 package merges_test
 
 import (
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/core"
+	"redhen/appliance/feature/apps"
+	"redhen/appliance/feature/maintenance"
 	"redhen/appliance/feature/merges"
 	"redhen/appliance/feature/merges/circlemerge"
+	"redhen/appliance/feature/sharing/sharingtest"
+	"redhen/appliance/feature/splits"
 	"redhen/provision/testtier/testkit"
 )
 
 var must = testkit.Must
 
-// testFeatures gives a box all features.
+// testFeatures returns the features that the tests of this package need.
 func testFeatures(*appliancetest.Box) core.FeatureList {
-	return appliance.Features(appliance.Options{})
+	return core.FeatureList{New: newFeatures, Early: []core.EarlyHooks{apps.Early}}
+}
+
+func newFeatures(c *core.Core) []core.Module {
+	base := sharingtest.NewBase(c)
+	upkeep := maintenance.New(c)
+	return base.With(
+		upkeep,
+		splits.New(c, base.Albums, upkeep),
+		merges.New(c),
+		apps.New(c, base.Albums, base.Sharing),
+	)
 }
 
 func mergeCoordinatorOf(b appliancetest.AnyBox) *circlemerge.Coordinator {

@@ -5,27 +5,56 @@ package services_test
 import (
 	"testing"
 
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/core"
 	"redhen/appliance/feature/buckets"
 	"redhen/appliance/feature/buckets/bucket"
 	"redhen/appliance/feature/handovers"
 	"redhen/appliance/feature/handovers/handover"
+	"redhen/appliance/feature/maintenance"
+	"redhen/appliance/feature/merges"
+	"redhen/appliance/feature/security"
 	"redhen/appliance/feature/services"
 	"redhen/appliance/feature/services/hosting"
 	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/servicehost"
+	"redhen/appliance/feature/sharing/sharingtest"
 	"redhen/appliance/feature/sitehost"
 	"redhen/appliance/feature/sitehost/site"
+	"redhen/appliance/feature/splits"
 	"redhen/provision/testtier/testkit"
 )
 
 var must = testkit.Must
 
-// testFeatures gives a box all features.
+// testFeatures returns the features that the tests of this package need.
 func testFeatures(*appliancetest.Box) core.FeatureList {
-	return appliance.Features(appliance.Options{})
+	return featuresWith(services.Options{})
+}
+
+// featuresWith is like testFeatures, with other options for this feature.
+func featuresWith(options services.Options) core.FeatureList {
+	return core.FeatureList{
+		New:   func(c *core.Core) []core.Module { return newFeatures(c, options) },
+		Early: []core.EarlyHooks{buckets.Early},
+	}
+}
+
+func newFeatures(c *core.Core, options services.Options) []core.Module {
+	base := sharingtest.NewBase(c)
+	upkeep := maintenance.New(c)
+	host := sitehost.New(c, base.Sharing)
+	bucket := buckets.New(c, base.Files)
+	return base.With(
+		security.New(c),
+		upkeep,
+		splits.New(c, base.Albums, upkeep),
+		merges.New(c),
+		handovers.New(c),
+		host,
+		bucket,
+		services.New(c, options, host, bucket),
+	)
 }
 
 // newSimulation returns a simulated network whose boxes have testFeatures, unless cfg names others.
@@ -58,8 +87,4 @@ func serviceHostOf(b appliancetest.AnyBox) *servicehost.Host {
 
 func programHostOf(b appliancetest.AnyBox) *hosting.Host {
 	return appliancetest.Module[*services.Module](b).ProgramHost
-}
-
-func featuresWith(options services.Options) core.FeatureList {
-	return appliance.Features(appliance.Options{Services: options})
 }

@@ -5,22 +5,24 @@ package sitehost_test
 import (
 	"testing"
 
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/core"
 	"redhen/appliance/feature/sharing"
 	"redhen/appliance/feature/sharing/sharelink"
+	"redhen/appliance/feature/sharing/sharingtest"
 	"redhen/appliance/feature/sitehost"
 	"redhen/appliance/feature/sitehost/access"
 	"redhen/appliance/feature/sitehost/site"
-	"redhen/provision/testtier/testkit"
 )
 
-var must = testkit.Must
-
-// testFeatures gives a box all features.
+// testFeatures returns the features that the tests of this package need.
 func testFeatures(*appliancetest.Box) core.FeatureList {
-	return appliance.Features(appliance.Options{})
+	return core.FeatureList{New: newFeatures}
+}
+
+func newFeatures(c *core.Core) []core.Module {
+	base := sharingtest.NewBase(c)
+	return base.With(sitehost.New(c, base.Sharing))
 }
 
 // newSimulation returns a simulated network whose boxes have testFeatures, unless cfg names others.

@@ -5,16 +5,23 @@ package websites_test
 import (
 	"testing"
 
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/core"
+	"redhen/appliance/feature/sharing/sharingtest"
 	"redhen/appliance/feature/sitehost"
 	"redhen/appliance/feature/sitehost/site"
+	"redhen/appliance/feature/websites"
 )
 
-// testFeatures gives a box all features.
+// testFeatures returns the features that the tests of this package need.
 func testFeatures(*appliancetest.Box) core.FeatureList {
-	return appliance.Features(appliance.Options{})
+	return core.FeatureList{New: newFeatures}
+}
+
+func newFeatures(c *core.Core) []core.Module {
+	base := sharingtest.NewBase(c)
+	host := sitehost.New(c, base.Sharing)
+	return base.With(host, websites.New(c, host, base.Files, base.Photos))
 }
 
 // newSimulation returns a simulated network whose boxes have testFeatures, unless cfg names others.

@@ -5,19 +5,31 @@ package organizer_test
 import (
 	"testing"
 
-	"redhen/appliance"
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/core"
+	"redhen/appliance/feature/apps"
 	"redhen/appliance/feature/calendars"
 	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/feature/sharing"
 	"redhen/appliance/feature/sharing/sharelink"
+	"redhen/appliance/feature/sharing/sharingtest"
 )
 
-// newSimulation returns a simulated network whose boxes have all features, unless cfg names others.
+// testFeatures returns the features that the tests of this package need.
+func testFeatures(*appliancetest.Box) core.FeatureList {
+	return core.FeatureList{New: newFeatures, Early: []core.EarlyHooks{apps.Early}}
+}
+
+func newFeatures(c *core.Core) []core.Module {
+	base := sharingtest.NewBase(c)
+	app := apps.New(c, base.Albums, base.Sharing)
+	return base.With(calendars.New(c, base.Files, base.Sharing, app), app)
+}
+
+// newSimulation returns a simulated network whose boxes have testFeatures, unless cfg names others.
 func newSimulation(t testing.TB, cfg appliancetest.Config) *appliancetest.Env {
 	if cfg.Features == nil {
-		cfg.Features = func(*appliancetest.Box) core.FeatureList { return appliance.Features(appliance.Options{}) }
+		cfg.Features = testFeatures
 	}
 	return appliancetest.New(t, cfg)
 }
