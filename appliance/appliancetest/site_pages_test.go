@@ -8,11 +8,12 @@ import (
 
 func TestSitePages_ListServicesButNoPrivateBuckets(t *testing.T) {
 	appliancetest.WithWebCircle(t, testFeatures, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
-		anna := boxes[0].LoggedInBrowser("anna")
-		anna.PostForm("/buckets", "what", "create", "name", "backups")
-		anna.Get("/buckets").WantHTML("/backups")
-		anna.Get("/sites").WantNo("/backups")
+		robin := boxes[0].LoggedInBrowser("robin")
+		robin.PostForm("/buckets", "what", "create", "name", "backups")
+		robin.Get("/buckets").WantHTML("/backups")
+		robin.Get("/sites").WantNo("/backups")
 
+		anna := boxes[0].LoggedInBrowser("anna")
 		anna.PostForm("/services", "do", "create", "service", "wiki")
 		anna.Get("/box/sites").WantText("wiki")
 		anna.PostForm("/box/sites", "site", "wiki", "what", "off")
