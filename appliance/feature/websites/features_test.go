@@ -7,8 +7,11 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/core"
+	"redhen/appliance/feature/sharing"
+	"redhen/appliance/feature/sharing/sharelink"
 	"redhen/appliance/feature/sharing/sharingtest"
 	"redhen/appliance/feature/sitehost"
+	"redhen/appliance/feature/sitehost/access"
 	"redhen/appliance/feature/sitehost/site"
 	"redhen/appliance/feature/websites"
 )
@@ -34,4 +37,12 @@ func newSimulation(t testing.TB, cfg appliancetest.Config) *appliancetest.Env {
 
 func sitesOf(b appliancetest.AnyBox) site.Sites {
 	return appliancetest.Module[*sitehost.Module](b).Sites
+}
+
+func shareLinksOf(b appliancetest.AnyBox) *sharelink.Manager {
+	return appliancetest.Module[*sharing.Module](b).Links
+}
+
+func siteGateOf(b appliancetest.AnyBox) *access.Gate {
+	return appliancetest.Module[*sitehost.Module](b).Gate
 }

@@ -13,6 +13,7 @@ import (
 	"redhen/appliance/feature/sharing/sharingtest"
 	"redhen/appliance/feature/sitehost"
 	"redhen/appliance/feature/sitehost/site"
+	"redhen/appliance/feature/websites"
 )
 
 // testFeatures returns the features that the tests of this package need.
@@ -22,7 +23,12 @@ func testFeatures(*appliancetest.Box) core.FeatureList {
 
 func newFeatures(c *core.Core) []core.Module {
 	base := sharingtest.NewBase(c)
-	return base.With(sitehost.New(c, base.Sharing), apps.New(c, base.Albums, base.Sharing))
+	host := sitehost.New(c, base.Sharing)
+	return base.With(
+		apps.New(c, base.Albums, base.Sharing),
+		host,
+		websites.New(c, host, base.Files, base.Photos),
+	)
 }
 
 // newSimulation returns a simulated network whose boxes have testFeatures, unless cfg names others.

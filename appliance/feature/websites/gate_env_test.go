@@ -1,6 +1,6 @@
 //go:build long
 
-package sitehost_test
+package websites_test
 
 import (
 	"strings"
@@ -18,8 +18,8 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// testEnv is a circle of two houses in which Ada has two sites, "eggs" and "choir".
-type testEnv struct {
+// gateEnv is a circle of two houses in which Ada has two sites, "eggs" and "choir".
+type gateEnv struct {
 	*appliancetest.Env
 	t         *testing.T
 	oak, mill *appliancetest.Box
@@ -27,10 +27,10 @@ type testEnv struct {
 	eggs      site.Site
 }
 
-func withTestEnv(t *testing.T, fn func(*testEnv)) {
+func withGateEnv(t *testing.T, fn func(*gateEnv)) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(time.Date(2026, 6, 1, 12, 0, 0, 0, time.UTC))) // synctest time starts in the year 2000
-		c := &testEnv{t: t, Env: newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}, EnableWebUI: true})}
+		c := &gateEnv{t: t, Env: newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}, EnableWebUI: true})}
 		c.oak, c.mill = c.StartBox("oak", "Oak Street", c.Net.AddMachine()), c.StartBox("mill", "Mill Lane", c.Net.AddMachine())
 		c.oak.CreateCircle("Henhouse", "ada")
 		c.mill.Join(c.oak, "bert")
@@ -45,11 +45,11 @@ func withTestEnv(t *testing.T, fn func(*testEnv)) {
 	})
 }
 
-func (e *testEnv) must(err error) { e.t.Helper(); testkit.Must(e.t, err) }
+func (e *gateEnv) must(err error) { e.t.Helper(); testkit.Must(e.t, err) }
 
 // createSite creates a site whose page says "all about NAME" and whose draft says "soon about
 // NAME".
-func (e *testEnv) createSite(name string) site.Site {
+func (e *gateEnv) createSite(name string) site.Site {
 	s, err := sitesOf(e.oak).Create(e.t.Context(), e.ada, site.CreateOptions{Title: name})
 	e.must(err)
 	files, err := sitesOf(e.oak).EditorView(e.ada, name)
@@ -64,7 +64,7 @@ func (e *testEnv) createSite(name string) site.Site {
 }
 
 // setAudience changes the audience of the site "eggs", and waits until both houses know.
-func (e *testEnv) setAudience(a circlestate.SiteAudience) {
+func (e *gateEnv) setAudience(a circlestate.SiteAudience) {
 	e.must(sitesOf(e.oak).SetAudience(e.t.Context(), e.ada, "eggs", a))
 	time.Sleep(2 * time.Second)
 }

@@ -1,6 +1,6 @@
 //go:build long
 
-package sitehost_test
+package websites_test
 
 import (
 	"fmt"
@@ -36,7 +36,7 @@ func (echoServer) ServeSite(w http.ResponseWriter, r *http.Request, v site.Visit
 
 // publicHandler returns the handler of a box that has a public host name. It serves sites and the
 // login page for sites, and responds with "the circle" to everything else.
-func (e *testEnv) publicHandler(b *appliancetest.Box) http.Handler {
+func (e *gateEnv) publicHandler(b *appliancetest.Box) http.Handler {
 	g := access.New(access.Config{
 		Sites: sitesOf(b), SiteServer: echoServer{}, TicketIssuer: b.Authenticator(), ShareLinks: shareLinksOf(b),
 		IsCircleHost: func(host string) bool { return host == "hens.example" || host == "oak.hens.example" },
@@ -67,14 +67,14 @@ func (e *testEnv) publicHandler(b *appliancetest.Box) http.Handler {
 
 // testBrowser is a browser that sends its requests to the houses in rotation.
 type testBrowser struct {
-	c       *testEnv
+	c       *gateEnv
 	houses  []http.Handler
 	client  http.Client
 	token   string
 	history []string // the requested URLs
 }
 
-func (e *testEnv) newBrowser(login string, houses ...http.Handler) *testBrowser {
+func (e *gateEnv) newBrowser(login string, houses ...http.Handler) *testBrowser {
 	v := &testBrowser{c: e, houses: houses}
 	v.client.Transport = v
 	v.client.Jar, _ = cookiejar.New(nil) // never fails
@@ -123,7 +123,7 @@ func (b *testBrowser) confirmLogin() string {
 	return strings.TrimPrefix(b.assertBody("yes", "POST", b.lastURL(), eggsSiteURL).Get("Refresh"), "0; url=")
 }
 
-func (e *testEnv) checkSiteHostName() {
+func (e *gateEnv) checkSiteHostName() {
 	oak, mill := e.publicHandler(e.oak), e.publicHandler(e.mill)
 	bert, ada, anonymous := e.newBrowser("bert", oak), e.newBrowser("ada", oak, mill), e.newBrowser("", mill)
 	anonymous.assertBody("a stranger", "GET", eggsSiteURL+"/", "private to a circle of friends")

@@ -1,6 +1,6 @@
 //go:build long
 
-package sitehost_test
+package websites_test
 
 import (
 	"net/http"
@@ -20,7 +20,7 @@ import (
 // test environment, because creating it is the slow part. After each scenario, the test site "eggs"
 // is made visible to the circle's users again.
 func TestGate_AccessScenarios(t *testing.T) {
-	withTestEnv(t, func(c *testEnv) {
+	withGateEnv(t, func(c *gateEnv) {
 		for _, scenario := range []func(){c.checkAudiences, c.checkTickets, c.checkDrafts, c.checkShareLinks, c.checkUnusualRequests, c.checkSiteHostName, c.checkDisabledAndDeletedSites} {
 			scenario()
 			c.setAudience(circlestate.AudienceCircle)
@@ -31,7 +31,7 @@ func TestGate_AccessScenarios(t *testing.T) {
 
 // assertSandboxed checks the status and text of a response from a hosted site that is served at
 // /~NAME/, and that the response has the headers of the content security policy sandbox.
-func (e *testEnv) assertSandboxed(desc string, p pagetest.Response, status int, text string) {
+func (e *gateEnv) assertSandboxed(desc string, p pagetest.Response, status int, text string) {
 	e.t.Helper()
 	p.WantStatus(status).WantHTML(text)
 	policy := p.Header.Get("Content-Security-Policy")
@@ -51,7 +51,7 @@ func getPage(br *appliancetest.Browser, path string) pagetest.Response {
 	return br.Do("GET", path, nil, "Sec-Fetch-Dest", "document")
 }
 
-func (e *testEnv) checkAudiences() {
+func (e *gateEnv) checkAudiences() {
 	ada, bert, anonymous := e.mill.LoggedInBrowser("ada"), e.mill.LoggedInBrowser("bert"), e.mill.NewBrowser()
 	for a, want := range [][3]string{
 		circlestate.AudienceMembers:     {"all about eggs", "Only this website’s editors", "Only this website’s editors"},
@@ -74,7 +74,7 @@ func (e *testEnv) checkAudiences() {
 	e.assertSandboxed("in their language", anonymous.Do("GET", "/~none/", nil, "Accept-Language", "de"), 404, "Seite nicht gefunden")
 }
 
-func (e *testEnv) checkTickets() {
+func (e *gateEnv) checkTickets() {
 	ada, bert, nobody := e.oak.LoggedInBrowser("ada"), e.mill.LoggedInBrowser("bert"), e.oak.NewBrowser()
 	his := getPage(bert, "/~eggs/").FinalPath
 	ticket := strings.Trim(strings.TrimPrefix(his, "/~eggs/"), "=/")
@@ -102,7 +102,7 @@ func (e *testEnv) checkTickets() {
 	e.assertSandboxed("a ticket ends with the log-out", getSubresource(nobody, his), 403, "temporary address has expired")
 }
 
-func (e *testEnv) checkDrafts() {
+func (e *gateEnv) checkDrafts() {
 	e.setAudience(circlestate.AudiencePublic)
 	ada, nobody := e.mill.LoggedInBrowser("ada"), e.oak.NewBrowser()
 	p := getPage(ada, access.DraftPath("eggs"))
@@ -114,7 +114,7 @@ func (e *testEnv) checkDrafts() {
 	e.assertSandboxed("nor a script with her ticket for the site", getSubresource(nobody, strings.Replace(hers, "=", "=draft.", 1)), 403, "temporary address has expired")
 }
 
-func (e *testEnv) checkShareLinks() {
+func (e *gateEnv) checkShareLinks() {
 	ctx, anonymous := e.t.Context(), e.mill.NewBrowser()
 	key, err := siteGateOf(e.oak).EnsureLinkKey(ctx, e.ada, e.eggs)
 	e.must(err)
@@ -143,7 +143,7 @@ func (e *testEnv) checkShareLinks() {
 	}
 }
 
-func (e *testEnv) checkUnusualRequests() {
+func (e *gateEnv) checkUnusualRequests() {
 	e.setAudience(circlestate.AudiencePublic)
 	br := e.oak.NewBrowser()
 	for _, path := range []string{"/~eggs/%2e%2e/next/index.html", "/~eggs/..%2fnext/", "/~eggs/a%5cb", "/~eggs/%00", "/~ada/", "/~/"} {
@@ -165,7 +165,7 @@ func (e *testEnv) checkUnusualRequests() {
 	}
 }
 
-func (e *testEnv) checkDisabledAndDeletedSites() {
+func (e *gateEnv) checkDisabledAndDeletedSites() {
 	ctx := e.t.Context()
 	e.setAudience(circlestate.AudiencePublic)
 	e.must(e.oak.Circle().UpdateBoxSettings(ctx, e.ada, func(s *circlestate.BoxSettings) { s.HiddenSites = append(s.HiddenSites, e.eggs.ID) }))
@@ -181,7 +181,7 @@ func (e *testEnv) checkDisabledAndDeletedSites() {
 // checkAfterHouseLoss checks that user tokens and share links for a hosted site keep working after
 // one of the two houses is destroyed. It must be the last scenario, because it leaves only one
 // house.
-func (e *testEnv) checkAfterHouseLoss() {
+func (e *gateEnv) checkAfterHouseLoss() {
 	e.setAudience(circlestate.AudienceLinkHolders)
 	key, err := siteGateOf(e.oak).EnsureLinkKey(e.t.Context(), e.ada, e.eggs)
 	e.must(err)
