@@ -146,7 +146,7 @@ func TestAlbum_MemberActionsAndPermissions(t *testing.T) {
 
 		ada.PostForm(grid+"/people", "what", "rename", "title", " ").WantHTML("Enter a name of up to")
 		ada.PostForm(grid+"/people", "what", "rename", "title", "Sea").WantHTML("Sea")
-		ada.PostForm(grid+"/people", "what", "end").WantHTML("@collection.deleted|title=Sea", "@albums.ended.until")
+		ada.PostForm(grid+"/people", "what", "end").WantHTML("@album.end.done|title=Sea", "@albums.ended.until")
 		bert.Get(grid).WantHTML("@album.gone")
 		bert.PostForm("/albums/back", "album", name).WantNo("” restored.")
 		ada.PostForm("/albums/back", "album", name).WantHTML("“Sea” restored.", "2 photos")
@@ -211,7 +211,7 @@ func TestAlbum_SurvivesRemovalOfOwnerAccount(t *testing.T) {
 		ada.Get("/albums/left").WantHTML("Mine", "Previously owned by The person bert")
 		ada.PostForm("/albums/left", "album", kept, "heir", carl.accountID).WantHTML("transferred to The person carl")
 		ada.PostForm("/albums/left", "album", kept, "what", "end").WantHTML("@orphan.answered")
-		ada.PostForm("/albums/left", "album", ended, "what", "end").WantHTML("@collection.deleted|title=Old")
+		ada.PostForm("/albums/left", "album", ended, "what", "end").WantHTML("@album.end.done|title=Old")
 		ada.Get("/").WantNo("@orphan.head")
 		ada.Get("/albums").WantHTML("Restore")
 		carl.Get("/albums/" + kept).WantHTML("1 photo")

@@ -2,4 +2,4 @@ package sharing_test
 
 import "redhen/appliance/i18n/i18ntest"
 
-func init() { i18ntest.AddMessages("albums", "calendars", "files", "photos", "sharing") }
+func init() { i18ntest.AddMessages("albums", "files", "photos", "sharing") }

@@ -280,7 +280,7 @@ func checkDeleteAndRestoreSite(c testEnv) {
 	c.ada.PostForm(settingsPath, "what", "rename", "title", "Farm shop").WantText("Farm shop")
 	c.ada.PostForm(settingsPath, "what", "domain", "domain", "www.eggs.example").WantText("@site-domain.typed.no-circle")
 	for range 2 {
-		c.ada.PostForm(settingsPath, "what", "end").WantText("@collection.deleted|title=Farm shop", "@albums.ended.until")
+		c.ada.PostForm(settingsPath, "what", "end").WantText("@album.end.done|title=Farm shop", "@albums.ended.until")
 	}
 	c.ada.Get("/~shop/").WantNo("closed")
 	for range 2 {
