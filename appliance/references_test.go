@@ -19,6 +19,9 @@ var (
 	numberedSectionPattern = regexp.MustCompile(`DESIGN(\.md)?\s*§`)
 )
 
+// exampleFolder is the folder that readers of the contributing guide create.
+const exampleFolder = "disconnect/"
+
 // Every Go or Markdown file that a comment or a document names must exist in the repository, and so
 // must every link target in a document. A file of another project must be named by its https://
 // URL.
@@ -29,7 +32,7 @@ func TestReferences_NamedFilesExist(t *testing.T) {
 			t.Errorf("%s names %s, which is not there", from, name)
 		}
 		for _, name := range fileNamePattern.FindAllString(text, -1) {
-			if !strings.ContainsAny(name, "*:") && !referenceExists(paths, from, name) {
+			if !strings.ContainsAny(name, "*:") && !strings.HasPrefix(name, exampleFolder) && !referenceExists(paths, from, name) {
 				missing(name)
 			}
 		}

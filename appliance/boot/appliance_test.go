@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -37,17 +36,8 @@ type testBox struct {
 	runResult chan error
 }
 
-// AllFeatures is set by TestMain, because this package cannot import the list.
-var AllFeatures core.FeatureList
-
-// moduleOf returns the feature of a box that has the type T.
-func moduleOf[T core.Module](b *testBox) T {
-	i := slices.IndexFunc(b.modules, func(m core.Module) bool { _, ok := m.(T); return ok })
-	return b.modules[i].(T)
-}
-
 func testConfig(dir string) Config {
-	return Config{Features: AllFeatures, Config: core.Config{
+	return Config{Features: testFeatures(), Config: core.Config{
 		StateDir: dir, HTTPAddr: "127.0.0.1:0", P2PListenIP: netip.MustParseAddr("127.0.0.1"), SecondVoterDelay: time.Second,
 		PasswordHashCost: account.HashCost{Passes: 1, MemoryKiB: 8}, RaftLogSegmentBytes: 512 << 10,
 	}}

@@ -19,12 +19,16 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/core"
 	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/passkey"
 	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/catalog"
 )
+
+// AllFeatures is set by the external test package, because this one cannot import the list.
+var AllFeatures core.FeatureList
 
 // findInSource returns the distinct matches of the pattern's first group in the non-test Go files
 // of the given files or folders, which are relative to appliance. It leaves out the declarations of operations.
@@ -106,7 +110,7 @@ func (p routeProber) send(route, value, body string, header ...string) *httptest
 }
 
 func TestRoutes_InvalidInputNeverCauses500(t *testing.T) {
-	b := startBox(t, t.TempDir())
+	b := startBox(t, t.TempDir(), func(cfg *Config) { cfg.Features = AllFeatures })
 	b.createCircle(t)
 	token, _, err := b.core.Authenticator.Login(t.Context(), "anna", testPassword)
 	if err == nil {

@@ -4,12 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"redhen/appliance"
-	"redhen/appliance/boot"
 	"redhen/provision/testtier"
 )
 
-func TestMain(m *testing.M) {
-	boot.AllFeatures = appliance.Features(appliance.Options{})
-	os.Exit(testtier.RunSimulations(m))
-}
+func TestMain(m *testing.M) { os.Exit(testtier.RunSimulations(m)) }

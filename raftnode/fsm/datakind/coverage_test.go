@@ -67,7 +67,10 @@ const bookkeeping = `Account.ModifiedAtIndex Space.ModifiedAtIndex Space.Desired
 // tests. Files that do not contain hint are skipped, which is much faster.
 func findInSource(t *testing.T, dir, hint, pattern string) (found []string) {
 	re := regexp.MustCompile(pattern)
-	err := filepath.WalkDir(filepath.Join(moduleRoot, dir), func(path string, _ fs.DirEntry, err error) error {
+	err := filepath.WalkDir(filepath.Join(moduleRoot, dir), func(path string, e fs.DirEntry, err error) error {
+		if err == nil && e.IsDir() && e.Name() == "messages" {
+			return fs.SkipDir // listing it would rerun this test for each changed message
+		}
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err
 		}

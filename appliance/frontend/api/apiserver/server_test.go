@@ -15,9 +15,12 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance"
+	"redhen/appliance/boot"
 	"redhen/appliance/core"
+	"redhen/appliance/feature/albums"
+	"redhen/appliance/feature/files"
 	"redhen/appliance/feature/files/fileapi"
+	"redhen/appliance/feature/photos"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/health/status"
@@ -30,7 +33,10 @@ const testPassword = "a good enough password"
 func runBox(t *testing.T) (dir string, client *api.Client) {
 	t.Helper()
 	dir = t.TempDir()
-	box, err := appliance.Open(core.Config{StateDir: dir, P2PListenIP: netip.MustParseAddr("127.0.0.1"), SecondVoterDelay: time.Second})
+	box, err := boot.Open(boot.Config{
+		Config:   core.Config{StateDir: dir, P2PListenIP: netip.MustParseAddr("127.0.0.1"), SecondVoterDelay: time.Second},
+		Features: core.FeatureList{New: newFeatures},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -234,4 +240,10 @@ func TestRequests_NameTheInvalidField(t *testing.T) {
 			t.Errorf("%s: %d %s", value, code, body)
 		}
 	}
+}
+
+// newFeatures returns the features whose operations the tests call.
+func newFeatures(c *core.Core) []core.Module {
+	album := albums.New(c)
+	return []core.Module{album, files.New(c, album, photos.NewLibrary(c, album))}
 }
