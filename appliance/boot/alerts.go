@@ -15,8 +15,16 @@ import (
 
 func newAlerter(c *core.Core, features *features) *alert.Notifier {
 	return alert.New(alert.Config{
-		Box: c.BoxID, Vault: c.Vault, CircleLeader: c.Gateway.CircleLeader, UserLanguage: c.Languages.PreferredTranslator,
-		PublicURL: c.Gateway.PublicURL, StateFile: filepath.Join(c.DataDir, statedir.ReportedAlertsFile), SendMail: c.Config.SendMail, BaseDelay: c.Config.AlertHour, Now: c.LocalTime, Logger: c.Log,
+		Box:          c.BoxID,
+		Vault:        c.Vault,
+		CircleLeader: c.Gateway.CircleLeader,
+		UserLanguage: c.Languages.PreferredTranslator,
+		PublicURL:    c.Gateway.PublicURL,
+		StateFile:    filepath.Join(c.DataDir, statedir.ReportedAlertsFile),
+		SendMail:     c.Config.SendMail,
+		BaseDelay:    c.Config.AlertHour,
+		Now:          c.LocalTime,
+		Logger:       c.Log,
 		ObserveStatus: func(ctx context.Context, maxAge time.Duration) (alert.StatusSnapshot, error) {
 			f, err := c.Status.ObserveFacts(ctx, maxAge)
 			f.Bursts = burstFacts(ctx, c, 10*maxAge)

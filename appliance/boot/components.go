@@ -81,9 +81,20 @@ func (a *Appliance) openNetworkAndRaftNode() (err error) {
 	a.storage.nodeDependencyGroup.Go(func() error { return a.storage.raftLog.Run(ctx) })
 	a.storage.uploads = openUploadManagers(a.core.DataDir)
 	a.core.Node, err = raftnode.Open(raftnode.Config{
-		Box: a.core.BoxID, Dir: a.core.DataDir, RaftLog: a.storage.raftLog, ChunkStore: a.core.Chunks, Net: a.core.Transport,
-		Logger: a.log, SecondVoterDelay: a.cfg.SecondVoterDelay, AbsenceHourLength: a.cfg.AbsenceHour, FallbackPeers: a.storage.identity.LastKnownMemberIDs(), SalvageRaftLog: a.storage.readQuarantinedRaftLog, CircleTracesOnDisk: a.storage.identity.DiskStateAtStartup,
-		KeeperDiskReserveDivisor: core.KeeperReserveDivisor, EvictionNoticeHourLength: a.cfg.EvictionNoticeHour, VisitResumableUploads: a.storage.uploads.visitChunks,
+		Box:                      a.core.BoxID,
+		Dir:                      a.core.DataDir,
+		RaftLog:                  a.storage.raftLog,
+		ChunkStore:               a.core.Chunks,
+		Net:                      a.core.Transport,
+		Logger:                   a.log,
+		SecondVoterDelay:         a.cfg.SecondVoterDelay,
+		AbsenceHourLength:        a.cfg.AbsenceHour,
+		FallbackPeers:            a.storage.identity.LastKnownMemberIDs(),
+		SalvageRaftLog:           a.storage.readQuarantinedRaftLog,
+		CircleTracesOnDisk:       a.storage.identity.DiskStateAtStartup,
+		KeeperDiskReserveDivisor: core.KeeperReserveDivisor,
+		EvictionNoticeHourLength: a.cfg.EvictionNoticeHour,
+		VisitResumableUploads:    a.storage.uploads.visitChunks,
 	})
 	if err != nil {
 		return err
@@ -109,24 +120,51 @@ func (a *Appliance) uploadBandwidthLimit(time.Time) int64 {
 
 // openCircle opens the accounts and the component through which the circle is administered.
 func (a *Appliance) openCircle() (err error) {
-	a.core.Release = release.New(release.Config{UpdaterConfig: a.cfg.UpdateConfig, Dir: a.cfg.StateDir, CanaryPeriod: a.cfg.UpdateCanaryPeriod, PollInterval: a.cfg.UpdatePollInterval, Logger: a.log})
+	a.core.Release = release.New(release.Config{
+		UpdaterConfig: a.cfg.UpdateConfig,
+		Dir:           a.cfg.StateDir,
+		CanaryPeriod:  a.cfg.UpdateCanaryPeriod,
+		PollInterval:  a.cfg.UpdatePollInterval,
+		Logger:        a.log,
+	})
 	hasher := account.NewHasher(a.cfg.PasswordHashCost)
-	a.core.Revocations = revocation.Open(revocation.Config{Box: a.core.BoxID, RaftNode: a.core.Node, FilePath: filepath.Join(a.core.DataDir, statedir.RevokedSessionsFile), Logger: a.log})
+	a.core.Revocations = revocation.Open(revocation.Config{
+		Box:      a.core.BoxID,
+		RaftNode: a.core.Node,
+		FilePath: filepath.Join(a.core.DataDir, statedir.RevokedSessionsFile),
+		Logger:   a.log,
+	})
 	a.core.Authenticator, err = account.New(account.Config{
-		BoxKey: a.core.Key, CircleState: a.core.Node, PasswordHasher: hasher, SessionRevocations: a.core.Revocations, KnownLoginAddrsFile: filepath.Join(a.core.DataDir, statedir.LoginAddressHashesFile),
-		OnUserActivity: a.features.onUserActivity, CircleTime: a.core.Node.AgreedTime, Logger: a.log,
+		BoxKey:              a.core.Key,
+		CircleState:         a.core.Node,
+		PasswordHasher:      hasher,
+		SessionRevocations:  a.core.Revocations,
+		KnownLoginAddrsFile: filepath.Join(a.core.DataDir, statedir.LoginAddressHashesFile),
+		OnUserActivity:      a.features.onUserActivity,
+		CircleTime:          a.core.Node.AgreedTime,
+		Logger:              a.log,
 	})
 	if err != nil {
 		return err
 	}
 	a.core.Circle, err = circle.New(circle.Config{
-		BoxKey: a.core.Key, Dir: a.cfg.StateDir, RaftNode: a.core.Node, Host: a.core.Host,
-		Authenticator: a.core.Authenticator, Hasher: hasher, Logger: a.log, NodeStatus: a.core.Node.Status, ReleaseHooks: a.core.Release.Hooks(),
-		WasMember: a.storage.identity.DiskStateAtStartup == recovery.DiskHasCircle, FallbackMembers: a.identityRecord.Get().Members(), Now: a.core.Node.AgreedTime,
+		BoxKey:          a.core.Key,
+		Dir:             a.cfg.StateDir,
+		RaftNode:        a.core.Node,
+		Host:            a.core.Host,
+		Authenticator:   a.core.Authenticator,
+		Hasher:          hasher,
+		Logger:          a.log,
+		NodeStatus:      a.core.Node.Status,
+		ReleaseHooks:    a.core.Release.Hooks(),
+		WasMember:       a.storage.identity.DiskStateAtStartup == recovery.DiskHasCircle,
+		FallbackMembers: a.identityRecord.Get().Members(),
+		Now:             a.core.Node.AgreedTime,
 		OnPasswordReset: func(user ident.AccountID, helper string, err error) {
 			a.core.Audit.RecordCommand(err, user, audit.PasswordReset, helper)
 		},
-		GiftDefaults: a.giftDefaults, Storage: a.core.Node,
+		GiftDefaults: a.giftDefaults,
+		Storage:      a.core.Node,
 	})
 	if err != nil {
 		return err
@@ -137,10 +175,27 @@ func (a *Appliance) openCircle() (err error) {
 }
 
 func (a *Appliance) openGateway() (err error) {
-	a.core.Traffic = trafficcap.Open(trafficcap.Config{Meter: a.core.Host.Meter(), Settings: a.core.Circle, File: filepath.Join(a.core.DataDir, statedir.TrafficCountFile), Now: a.localTime, Logger: a.log})
+	a.core.Traffic = trafficcap.Open(trafficcap.Config{
+		Meter:    a.core.Host.Meter(),
+		Settings: a.core.Circle,
+		File:     filepath.Join(a.core.DataDir, statedir.TrafficCountFile),
+		Now:      a.localTime,
+		Logger:   a.log,
+	})
 	a.core.Gateway, err = gateway.Open(gateway.Config{
-		Key: a.core.Key, Box: a.core.BoxID, Dir: a.core.DataDir, HTTPAddr: a.cfg.HTTPAddr, HTTPSAddr: a.cfg.HTTPSAddr, HTTPSOptional: a.cfg.IsHTTPSOptional, CertCheckInterval: a.cfg.CertCheckInterval,
-		Node: a.core.Node, Host: a.core.Host, Circle: a.core.Circle, Vault: a.core.Vault, MapsPorts: a.cfg.EnableMDNSAndPortMapping, Logger: a.log,
+		Key:                  a.core.Key,
+		Box:                  a.core.BoxID,
+		Dir:                  a.core.DataDir,
+		HTTPAddr:             a.cfg.HTTPAddr,
+		HTTPSAddr:            a.cfg.HTTPSAddr,
+		HTTPSOptional:        a.cfg.IsHTTPSOptional,
+		CertCheckInterval:    a.cfg.CertCheckInterval,
+		Node:                 a.core.Node,
+		Host:                 a.core.Host,
+		Circle:               a.core.Circle,
+		Vault:                a.core.Vault,
+		MapsPorts:            a.cfg.EnableMDNSAndPortMapping,
+		Logger:               a.log,
 		UploadBytesPerSecond: func() int64 { return a.uploadBandwidthLimit(time.Time{}) },
 		OnRelaysChanged:      a.core.Peers().ApplyRelays,
 		IsBehindProxy:        a.cfg.IsBehindProxy,
@@ -175,7 +230,12 @@ func (a *Appliance) openCircleServices() (err error) {
 		Logger:               a.log,
 	})
 	c.RestoreDetector = openRestoreDetector(c)
-	a.rosterSyncer = staleroster.New(staleroster.Config{Host: c.Host, RaftNode: c.Node, SetPendingRoster: c.Circle.SetPendingRoster, Logger: a.log})
+	a.rosterSyncer = staleroster.New(staleroster.Config{
+		Host:             c.Host,
+		RaftNode:         c.Node,
+		SetPendingRoster: c.Circle.SetPendingRoster,
+		Logger:           a.log,
+	})
 	c.Status, err = a.newMonitor()
 	if err != nil {
 		return err
@@ -191,7 +251,12 @@ func (a *Appliance) openCircleServices() (err error) {
 		Logger:   a.log,
 	})
 	c.Release.AttachComponents(release.BoxComponents{
-		RaftNode: c.Node, P2PHost: c.Host, Circle: c.Circle, Rejoiner: c.Rejoin, StatusMonitor: c.Status, CheckServing: a.checkWebUIServing,
+		RaftNode:      c.Node,
+		P2PHost:       c.Host,
+		Circle:        c.Circle,
+		Rejoiner:      c.Rejoin,
+		StatusMonitor: c.Status,
+		CheckServing:  a.checkWebUIServing,
 		Identity: func() release.Identity {
 			b := a.BoxInfo()
 			return release.Identity{ID: b.ID, BoxName: b.Name, HouseName: b.HouseName, IsClaimed: b.IsClaimed, IsDegraded: !b.DegradedReason.IsZero()}

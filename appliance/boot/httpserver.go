@@ -245,8 +245,12 @@ func (f *frontends) newPasswordAuthenticator() *dav.PasswordAuthenticator {
 // passkeyConfig returns the configuration for passkey logins at the public name.
 func (f *frontends) passkeyConfig() passkey.Config {
 	return passkey.Config{
-		Store: f.core.Circle, SessionVerifier: f.core.Authenticator, PasskeyAuthenticator: f.core.Authenticator.NewPasskeyAuthenticator(), LanguagePrefs: f.core.Languages, Logger: f.log,
-		RelyingParty:  f.core.Gateway.RelyingParty,
-		IsPartitioned: f.core.Circle.Partitioned,
+		Store:                f.core.Circle,
+		SessionVerifier:      f.core.Authenticator,
+		PasskeyAuthenticator: f.core.Authenticator.NewPasskeyAuthenticator(),
+		LanguagePrefs:        f.core.Languages,
+		Logger:               f.log,
+		RelyingParty:         f.core.Gateway.RelyingParty,
+		IsPartitioned:        f.core.Circle.Partitioned,
 	}
 }

@@ -1,6 +1,3 @@
-// Package alerts serves the alert settings page. Users set the email address at which they receive
-// alerts. Keepers also configure the circle's mail server and create a password for the metrics
-// endpoint, for use by a monitoring system.
 package alerts
 
 import (

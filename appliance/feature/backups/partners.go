@@ -24,9 +24,17 @@ import (
 // addPartners lets the circle send backups to partners, and this box store theirs.
 func (m *Module) addPartners() {
 	m.Partners = partner.New(partner.Config{
-		BoxKey: m.core.Key, Host: m.core.Host, Transport: m.core.Transport, Logger: m.core.Log,
-		StateFile: filepath.Join(m.core.DataDir, statedir.PartnersFile), Dir: filepath.Join(m.core.Config.StateDir, statedir.PartnerBackupsDir),
-		Name: m.nameForPartners, Disk: m.diskForPartners, Uptime: m.core.Uptime, SaveTarget: m.savePartnerTarget, MarkTargetLost: m.markPartnerTargetLost,
+		BoxKey:         m.core.Key,
+		Host:           m.core.Host,
+		Transport:      m.core.Transport,
+		Logger:         m.core.Log,
+		StateFile:      filepath.Join(m.core.DataDir, statedir.PartnersFile),
+		Dir:            filepath.Join(m.core.Config.StateDir, statedir.PartnerBackupsDir),
+		Name:           m.nameForPartners,
+		Disk:           m.diskForPartners,
+		Uptime:         m.core.Uptime,
+		SaveTarget:     m.savePartnerTarget,
+		MarkTargetLost: m.markPartnerTargetLost,
 	})
 	m.Service.Register(backup.Partner, backup.Driver{
 		Open: func(ctx context.Context, t backup.Target) (format.Store, func() error, error) {

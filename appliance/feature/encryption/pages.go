@@ -1,5 +1,3 @@
-// Package encryption serves the pages for disk encryption. Every user can see which boxes are
-// protected. Keepers turn encryption on and off, print the recovery code and approve locked boxes.
 package encryption
 
 import (

@@ -1,3 +1,6 @@
+// Package gifts serves the pages on which a keeper prepares a gift: a preconfigured box that a
+// friend only has to plug in. The pages provide the settings for the box's SD card and a gift card
+// to print.
 package gifts
 
 import (

@@ -1,6 +1,3 @@
-// Package handovers serves the pages that transfer a box to another keeper. They list who keeps
-// which box, and let a keeper hand over a box or a user inherit one. They also let a keeper get a
-// new signing key after a password reset (a rekey).
 package handovers
 
 import (

@@ -1,3 +1,7 @@
+// Package losthouse serves the pages about boxes and houses that are permanently lost, and about
+// those that come back. Keepers use the pages to declare a box lost or stolen, to replace it, and
+// to let a removed box rejoin. If too few houses are left for a majority, a keeper can start a
+// takeover, in which the circle continues without the lost houses.
 package losthouse
 
 import (

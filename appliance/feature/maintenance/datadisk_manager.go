@@ -24,8 +24,13 @@ var _ DataDiskManager = (*dataDiskManager)(nil)
 func newDataDiskManager(c *core.Core) *dataDiskManager {
 	d := &dataDiskManager{updater: c.Release.Updater, diskLock: c.DiskLock}
 	d.Manager = &datadisk.Manager{
-		RootFS: c.Config.MachineFS, CardDataDir: layout.DataPartitionMountDir, StateDir: c.Config.StateDir, Box: string(c.BoxID),
-		DiskKey: c.DiskLock.KeyForDiskMove, IsBackupDisk: c.IsDiskInUse, Logger: c.Log,
+		RootFS:       c.Config.MachineFS,
+		CardDataDir:  layout.DataPartitionMountDir,
+		StateDir:     c.Config.StateDir,
+		Box:          string(c.BoxID),
+		DiskKey:      c.DiskLock.KeyForDiskMove,
+		IsBackupDisk: c.IsDiskInUse,
+		Logger:       c.Log,
 		Restart: func(ctx context.Context, prepare func() error) error {
 			return d.applyAndRestart(func() error { return d.diskLock.WithClearKey(ctx, prepare) }) // init needs the key to copy the rest
 		},

@@ -1,3 +1,7 @@
+// Package maintenance lets keepers maintain the circle and their box. It has the pages and operations
+// for drills (a house simulates an outage), scrubs (the box reads and verifies all its data),
+// self-tests, updates, data disks, public DHT peers and relays, retiring (the box leaves the circle),
+// and factory reset.
 package maintenance
 
 import (

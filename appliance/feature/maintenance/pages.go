@@ -1,7 +1,3 @@
-// Package maintenance serves the pages on which keepers maintain the circle and their box. The
-// pages cover drills (a house simulates an outage), scrubs (the box reads and verifies all its
-// data), updates, data disks, public DHT peers and relays, retiring (the box leaves the circle),
-// and factory reset.
 package maintenance
 
 import (

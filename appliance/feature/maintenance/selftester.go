@@ -13,11 +13,15 @@ import (
 // newSelfTester returns the component that checks the hardware of this box.
 func newSelfTester(c *core.Core) *selftest.Tester {
 	cfg := selftest.Config{
-		StateDir: core.CanonicalPath(c.Config.StateDir), BootDir: c.Config.BootDir, MachineFS: c.Config.MachineFS, Updater: c.Release.Updater,
+		StateDir:     core.CanonicalPath(c.Config.StateDir),
+		BootDir:      c.Config.BootDir,
+		MachineFS:    c.Config.MachineFS,
+		Updater:      c.Release.Updater,
 		FreeSpace:    c.Config.FreeSpace,
 		Network:      func() selftest.Network { return selfTestNetwork(c) },
 		KernelLog:    kmsg.Read,
-		PrivateNames: func() []string { return privateNames(c) }, Logger: c.Log,
+		PrivateNames: func() []string { return privateNames(c) },
+		Logger:       c.Log,
 	}
 	if card, ok := c.Config.UpdateConfig.SDCardInstallTarget(); ok {
 		cfg.Card = &card
@@ -34,7 +38,8 @@ func newSelfTester(c *core.Core) *selftest.Tester {
 func selfTestNetwork(c *core.Core) selftest.Network {
 	return selftest.Network{
 		HasAddress: c.Config.OverrideP2PConfig != nil || wifisetup.HasAddress(),
-		PeerCount:  len(c.Host.LinkStatuses()), PeerClocks: c.Node.PeerClocks(),
+		PeerCount:  len(c.Host.LinkStatuses()),
+		PeerClocks: c.Node.PeerClocks(),
 	}
 }
 

@@ -1,3 +1,5 @@
+// Package merges merges two circles into one. Its pages and operations preview the effects, collect
+// the consent of all keepers, and show the progress.
 package merges
 
 import (

@@ -1,5 +1,3 @@
-// Package merges serves the pages that merge two circles into one. The pages preview the effects,
-// collect the consent of all keepers, and show the progress.
 package merges
 
 import (

@@ -1,3 +1,5 @@
+// Package quotas serves the pages on which a keeper sets the storage quota of each user on their
+// box, and the box's monthly traffic cap.
 package quotas
 
 import "redhen/appliance/core"

@@ -1,6 +1,3 @@
-// Package remoteaccess serves the page for the circle's public domain name, at which the circle is
-// reachable from the internet. Keepers use the page to test their routers, accept a relay's
-// invitation, set the name, check its status, and remove it.
 package remoteaccess
 
 import (

@@ -1,5 +1,3 @@
-// Package security serves the page "Security activity". It shows users what was done in their name
-// without their login, and lets them revoke the credentials that came from it.
 package security
 
 import (

@@ -22,11 +22,18 @@ import (
 // newProgramHost creates the component that runs the programs of hosted services on this box.
 func (m *Module) newProgramHost() *hosting.Host {
 	return hosting.New(hosting.Config{
-		Box: m.core.BoxID, DataDir: m.core.DataDir, Machine: m.hostingMachine(), Network: m.core.Host, Logger: m.core.Log,
-		Registry: m.Registry, CircleChanged: m.core.Node.CircleChanged, CircleBarrier: m.core.Node.ReadBarrier,
-		Keeper: func() ident.AccountID { return m.core.OwnRosterEntry().KeeperID },
-		Store:  func(id ident.ShardID) objects.Store { return service.Objects(m.core.Node.Space(id)) },
-		Attach: m.Host.Attach, LastLockout: func() uint64 { return m.core.Circle.Roster().LastLockoutRev() },
+		Box:           m.core.BoxID,
+		DataDir:       m.core.DataDir,
+		Machine:       m.hostingMachine(),
+		Network:       m.core.Host,
+		Logger:        m.core.Log,
+		Registry:      m.Registry,
+		CircleChanged: m.core.Node.CircleChanged,
+		CircleBarrier: m.core.Node.ReadBarrier,
+		Keeper:        func() ident.AccountID { return m.core.OwnRosterEntry().KeeperID },
+		Store:         func(id ident.ShardID) objects.Store { return service.Objects(m.core.Node.Space(id)) },
+		Attach:        m.Host.Attach,
+		LastLockout:   func() uint64 { return m.core.Circle.Roster().LastLockoutRev() },
 		Addresses: func(s service.Service) (origin, issuer string, err error) {
 			_, _, err = m.core.Gateway.DomainManager.Settings()
 			return m.serviceOrigin(s.Site), m.oidcIssuer(), err
@@ -39,10 +46,16 @@ func (m *Module) newProgramHost() *hosting.Host {
 // newProgramManager creates the component through which users install and operate hosted services.
 func (m *Module) newProgramManager() *program.Manager {
 	return program.New(program.Config{
-		Services: m.Registry, Host: m.ProgramHost, ViewCircleState: m.core.Node.ViewCircleState, TempDir: m.core.DataDir, Logger: m.core.Log,
-		Space: m.core.Node.Space, HasRoom: m.core.HasRoom, Issuer: m.oidcIssuer,
-		Origin:   func(s service.Service) string { return m.serviceOrigin(s.Site) },
-		LogEvent: func(ctx context.Context, e circlestate.Event) error { return m.core.Status.LogEvent(ctx, e) },
+		Services:        m.Registry,
+		Host:            m.ProgramHost,
+		ViewCircleState: m.core.Node.ViewCircleState,
+		TempDir:         m.core.DataDir,
+		Logger:          m.core.Log,
+		Space:           m.core.Node.Space,
+		HasRoom:         m.core.HasRoom,
+		Issuer:          m.oidcIssuer,
+		Origin:          func(s service.Service) string { return m.serviceOrigin(s.Site) },
+		LogEvent:        func(ctx context.Context, e circlestate.Event) error { return m.core.Status.LogEvent(ctx, e) },
 	})
 }
 
@@ -51,10 +64,14 @@ func (m *Module) hostingMachine() hosting.Machine {
 		return *m.options.Machine
 	}
 	return hosting.Machine{
-		Architecture: runtime.GOARCH, MemoryBytes: int64(board.Read(m.core.Config.MachineFS).TotalMemory), ReserveMemory: m.core.Config.ReserveMemory,
+		Architecture:  runtime.GOARCH,
+		MemoryBytes:   int64(board.Read(m.core.Config.MachineFS).TotalMemory),
+		ReserveMemory: m.core.Config.ReserveMemory,
 		Runtime: hosting.NewRuntime(container.Config{
-			ProgramDir: m.core.Config.ContainerRuntimeDir, StateDir: filepath.Join(m.core.DataDir, statedir.ServicesDir),
-			Format: mkext4.CreateForSmallFiles, KeepFreeBytes: 2 * facts.DiskReserveBytes,
+			ProgramDir:    m.core.Config.ContainerRuntimeDir,
+			StateDir:      filepath.Join(m.core.DataDir, statedir.ServicesDir),
+			Format:        mkext4.CreateForSmallFiles,
+			KeepFreeBytes: 2 * facts.DiskReserveBytes,
 		}),
 	}
 }

@@ -17,14 +17,26 @@ const oidcPeerEndpoint = "oidc"
 // openOIDCProvider creates the OpenID Connect provider, with which users log in to services.
 func (m *Module) openOIDCProvider() {
 	m.serviceEmails = email.New(email.Config{
-		Issuer: m.oidcIssuer, Vault: m.core.Vault, Authenticator: m.core.Authenticator, ViewCircleState: m.core.Node.ViewCircleState,
-		MailSettings: m.core.Alerts.MailSettings, SendMail: m.core.Config.SendMail,
+		Issuer:          m.oidcIssuer,
+		Vault:           m.core.Vault,
+		Authenticator:   m.core.Authenticator,
+		ViewCircleState: m.core.Node.ViewCircleState,
+		MailSettings:    m.core.Alerts.MailSettings,
+		SendMail:        m.core.Config.SendMail,
 	})
 	m.oidcProvider = oidc.New(oidc.Config{
-		Box: m.core.BoxID, Issuer: m.oidcIssuer, Services: m.Registry, Authenticator: m.core.Authenticator, Vault: m.core.Vault,
-		ViewCircleState: m.core.Node.ViewCircleState, Revocations: m.core.Revocations, Emails: m.serviceEmails, Now: m.core.Node.AgreedTime, Logger: m.core.Log,
-		IsLeader:      m.core.IsLeader,
-		PeerTransport: func(box ident.BoxID) http.RoundTripper { return peerhttp.Transport(m.core.Host, box, oidcPeerEndpoint) },
+		Box:             m.core.BoxID,
+		Issuer:          m.oidcIssuer,
+		Services:        m.Registry,
+		Authenticator:   m.core.Authenticator,
+		Vault:           m.core.Vault,
+		ViewCircleState: m.core.Node.ViewCircleState,
+		Revocations:     m.core.Revocations,
+		Emails:          m.serviceEmails,
+		Now:             m.core.Node.AgreedTime,
+		Logger:          m.core.Log,
+		IsLeader:        m.core.IsLeader,
+		PeerTransport:   func(box ident.BoxID) http.RoundTripper { return peerhttp.Transport(m.core.Host, box, oidcPeerEndpoint) },
 
 		PresetRedirectURIs: func(s service.Service) []string {
 			return service.PresetRedirectURIs(s, m.sites.Hostnames.CircleDomain(), m.core.Gateway.OriginForHost)

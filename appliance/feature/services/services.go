@@ -110,10 +110,18 @@ func (m *Module) findRunner(id ident.ShardID) ident.BoxID {
 // buckets.
 func (m *Module) newServiceHost() *servicehost.Host {
 	return servicehost.New(servicehost.Config{
-		BoxKey: m.core.Key, Network: m.core.Host, Registry: m.Registry, Sites: m.sites.Sites.WithServices(), Logger: m.core.Log,
-		S3ForRun: m.buckets.S3.ForRun, PublishRun: m.buckets.Buckets.PublishRun, Serve: m.core.Frontends.Serve, PublicOrigin: m.serviceOrigin, Issuer: m.oidcIssuer,
-		Bucket:   m.leaseBucket,
-		Throttle: m.core.Gateway.ThrottleVisitor,
+		BoxKey:       m.core.Key,
+		Network:      m.core.Host,
+		Registry:     m.Registry,
+		Sites:        m.sites.Sites.WithServices(),
+		Logger:       m.core.Log,
+		S3ForRun:     m.buckets.S3.ForRun,
+		PublishRun:   m.buckets.Buckets.PublishRun,
+		Serve:        m.core.Frontends.Serve,
+		PublicOrigin: m.serviceOrigin,
+		Issuer:       m.oidcIssuer,
+		Bucket:       m.leaseBucket,
+		Throttle:     m.core.Gateway.ThrottleVisitor,
 		UsesHeartbeats: func() bool {
 			space, err := m.core.DiskSpace()
 			return m.core.Node.CircleFormatLevel() >= lease.HeartbeatMinFormatLevel && (err != nil || !space.IsFull())
@@ -148,7 +156,12 @@ func (m *Module) serviceOrigin(s site.Site) string {
 // serviceConsole returns what the Services page and the API need to administer services.
 func (m *Module) serviceConsole() service.Console {
 	return service.Console{
-		Registry: m.Registry, Hostnames: m.sites.Hostnames, OriginForHost: m.core.Gateway.OriginForHost,
-		Issuer: m.oidcIssuer, ConnectedRunners: m.Host.Runners, Bucket: m.leaseBucket, DescribeProgram: m.programManager.Describe,
+		Registry:         m.Registry,
+		Hostnames:        m.sites.Hostnames,
+		OriginForHost:    m.core.Gateway.OriginForHost,
+		Issuer:           m.oidcIssuer,
+		ConnectedRunners: m.Host.Runners,
+		Bucket:           m.leaseBucket,
+		DescribeProgram:  m.programManager.Describe,
 	}
 }

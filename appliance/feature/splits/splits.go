@@ -1,3 +1,6 @@
+// Package splits serves the pages that split a circle into two. Keepers sign the split, and each
+// user chooses a side. A box that is excluded from its circle offers to download the files, to
+// continue as a new circle, or to reset the box.
 package splits
 
 import (
