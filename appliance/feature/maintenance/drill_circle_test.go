@@ -67,6 +67,7 @@ func TestDrill_SimulatesOutageAndReports(t *testing.T) {
 		}
 		localWriter.Wait()
 		c.Oak.WaitForFile("carl", "/written at home.txt", []byte("at home"), time.Minute)
+		c.WaitForReplication(3, time.Minute) // the house that was offline may still lack the event
 		for _, b := range c.Boxes() {
 			if last, ok := drillRunnerOf(b).LastReport(); !ok || !slices.Equal(last.Sig, r.Sig) {
 				t.Errorf("%s has not the report: %+v", b.Name, last)
@@ -75,7 +76,6 @@ func TestDrill_SimulatesOutageAndReports(t *testing.T) {
 				t.Errorf("%s: %d rows in the diary", b.Name, n)
 			}
 		}
-		c.WaitForReplication(3, time.Minute)
 		_, _, err = runDrill(t, c.Oak, "Hill Top", "ada")
 		if refused, ok := errors.AsType[*drill.RefusedError](err); !ok || refused.BoxName != "hill" {
 			t.Errorf("again at once: %v", err)
