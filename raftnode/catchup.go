@@ -118,6 +118,10 @@ func (t *catchUpTracker) wait(ctx context.Context, core *nodeCore) {
 	t.beginAfterPause(core)
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
+	select {
+	case <-core.replicasStarted: // a replica is followed only once it has started
+	case <-ctx.Done():
+	}
 	for ctx.Err() == nil {
 		all := t.attempts()
 		i := slices.IndexFunc(all, (*replicaCatchUp).delaysRequests)

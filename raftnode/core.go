@@ -60,10 +60,11 @@ type nodeCore struct {
 	hooks            eventHooks
 	activitySignal   activitySignal
 
-	taskGroup      taskGroup
-	lifetimeCtx    context.Context // canceled when Run ends, which stops all tasks
-	cancelLifetime context.CancelFunc
-	started        chan struct{} // closed when Run starts
+	taskGroup       taskGroup
+	lifetimeCtx     context.Context // canceled when Run ends, which stops all tasks
+	cancelLifetime  context.CancelFunc
+	started         chan struct{} // closed when Run starts
+	replicasStarted chan struct{} // closed when Run has started the replicas that were on the disk
 }
 
 // eventHooks holds the callbacks through which a component notifies higher-level components.
@@ -92,7 +93,7 @@ func newNodeCore(cfg Config) (b *nodeCore, err error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	b = &nodeCore{cfg: cfg, log: cfg.Logger, bootID: rand.Uint64(), loopQueue: newWorkQueue(), started: make(chan struct{})}
+	b = &nodeCore{cfg: cfg, log: cfg.Logger, bootID: rand.Uint64(), loopQueue: newWorkQueue(), started: make(chan struct{}), replicasStarted: make(chan struct{})}
 	b.lifetimeCtx, b.cancelLifetime = context.WithCancel(context.Background())
 	b.peerTracker, b.rpc = peer.NewTracker(cfg.Box, cfg.Now), peer.RPC{Net: cfg.Net, Logger: cfg.Logger, ReadyToServeChan: b.started}
 	b.peerTracker.AddMembers(cfg.FallbackPeers)

@@ -230,6 +230,7 @@ func (n *Node) Run(ctx context.Context) error {
 			return err
 		}
 	}
+	close(n.core.replicasStarted)
 	n.replicaReconciler.reconcileAll()
 	n.core.spawn(n.replicaRepairer.recoverCircleShard)
 	n.core.spawn(n.placementPlanner.run)

@@ -311,3 +311,18 @@ func TestEventLog_RecordsHangOnce(t *testing.T) {
 		t.Errorf("it stands there %d times, %v", countEvents(b), err)
 	}
 }
+
+// A request can arrive before the node has started its replicas, and so before it knows that they
+// may have missed changes.
+func TestCatchUp_WaitsUntilTheNodeRuns(t *testing.T) {
+	a, err := Open(testConfig(t.TempDir()))
+	testkit.Must(t, err)
+	defer a.close()
+	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	start := time.Now()
+	a.core.Node.WaitCaughtUp(ctx)
+	if deadline, _ := ctx.Deadline(); time.Now().Before(deadline) {
+		t.Errorf("the wait ended after %v, although the node does not run", time.Since(start))
+	}
+}
