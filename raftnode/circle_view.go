@@ -11,7 +11,7 @@ import (
 
 const (
 	// circleReopenTimeout is how long reads wait for a replica of the circle state that is being
-	// reopened. All reads share the period, so a slow repair does not delay each of them anew.
+	// reopened. All reads share the period, so a slow repair does not delay each of them again.
 	circleReopenTimeout = 5 * time.Second
 	// viewErrorLogInterval is the shortest time between two warnings about an unreadable circle state.
 	viewErrorLogInterval = time.Minute

@@ -34,7 +34,7 @@ func (f RewindFiles) MustPut(path, text string) {
 	testkit.Must(f.T, errors.Join(errDir, err))
 }
 
-// Sizes returns the size of each file, by which these tests tell contents apart.
+// Sizes returns the size of each file, by which these tests distinguish contents.
 func (f RewindFiles) Sizes() map[string]int64 {
 	all := map[string]int64{}
 	for info, err := range f.Find(f.T.Context(), "/", catalog.FileQuery{}) {
