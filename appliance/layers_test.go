@@ -43,7 +43,7 @@ func allowedImporters() map[string][]string {
 		"github.com/vishvananda/":     {"board", "board/"},
 		"github.com/google/nftables":  {"board/container"},
 		"github.com/insomniacslk/":    {"board", "board/", "images/vmtest/wifilab/labinit"},
-		"golang.org/x/sys":            {"appliance/feature/services/snapshot", "board", "board/", "cmd/redhen/e2e/bench", "cmd/redhen/e2e/homenet", "cmd/redhen/e2e/nat", "images/vmtest/wifilab/labinit"},
+		"golang.org/x/sys":            {"appliance/feature/services/snapshot", "board", "board/", "cmd/redhen/e2e/bench", "cmd/redhen/e2e/homenet", "cmd/redhen/e2e/nat", "images/vmtest/wifilab/labinit", "provision/fastsha256"},
 		"github.com/go-webauthn/":     {"appliance/account"},
 		"github.com/caddyserver/":     {"appliance/public/certs"},
 		"github.com/mholt/":           {"appliance/public/certs"},

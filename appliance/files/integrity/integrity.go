@@ -4,7 +4,6 @@ package integrity
 import (
 	"crypto/md5"
 	"crypto/sha1"
-	"crypto/sha256"
 	"crypto/sha3"
 	"crypto/sha512"
 	"encoding/base64"
@@ -20,6 +19,7 @@ import (
 	"strings"
 
 	"redhen/appliance/files/space"
+	"redhen/provision/fastsha256"
 )
 
 // ErrMismatch means that an upload differs from a checksum or length that its client has declared.
@@ -65,7 +65,7 @@ var knownHeaders = []struct {
 
 // algorithms has the supported algorithms by their names in lower case, without hyphens.
 var algorithms = map[string]func() hash.Hash{
-	"md5": md5.New, "sha1": sha1.New, "sha256": sha256.New, "sha384": sha512.New384, "sha512": sha512.New,
+	"md5": md5.New, "sha1": sha1.New, "sha256": fastsha256.New, "sha384": sha512.New384, "sha512": sha512.New,
 	"sha3256": func() hash.Hash { return sha3.New256() },
 	"adler32": func() hash.Hash { return adler32.New() },
 	"crc32":   func() hash.Hash { return crc32.NewIEEE() },

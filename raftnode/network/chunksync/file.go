@@ -2,13 +2,13 @@ package chunksync
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 
+	"redhen/provision/fastsha256"
 	"redhen/provision/ident"
 	"redhen/raftnode/storage/chunk"
 )
@@ -146,7 +146,7 @@ func syncAndVerifyFile(f *os.File, size int64, hash [32]byte) error {
 	if err := f.Sync(); err != nil {
 		return err
 	}
-	sum := sha256.New()
+	sum := fastsha256.New()
 	n, err := io.Copy(sum, io.NewSectionReader(f, 0, size))
 	if err != nil {
 		return err

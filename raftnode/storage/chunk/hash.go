@@ -2,10 +2,11 @@ package chunk
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
+
+	"redhen/provision/fastsha256"
 )
 
 // MaxSize is the maximum size of a chunk in bytes (1 MiB).
@@ -13,13 +14,13 @@ const MaxSize = 1 << 20
 
 // Hash identifies a chunk by the SHA-256 hash of its contents. Its text form is 64 lower-case hex
 // digits. Its CBOR form is a byte string of 32 bytes.
-type Hash [sha256.Size]byte
+type Hash [fastsha256.Size]byte
 
 // errBadHash means that a text or CBOR value is not a valid [Hash].
 var errBadHash = errors.New("invalid chunk hash")
 
 // Sum returns the hash of b.
-func Sum(b []byte) Hash { return sha256.Sum256(b) }
+func Sum(b []byte) Hash { return fastsha256.Sum256(b) }
 
 // String returns the hash as 64 lower-case hex digits.
 func (h Hash) String() string { return hex.EncodeToString(h[:]) }
@@ -52,7 +53,7 @@ func (h *Hash) UnmarshalText(b []byte) (err error) {
 }
 
 // cborHashHeader is the header of a CBOR byte string of 32 bytes (RFC 8949 §3.1).
-var cborHashHeader = [...]byte{0x58, sha256.Size}
+var cborHashHeader = [...]byte{0x58, fastsha256.Size}
 
 // MarshalCBOR encodes the hash as a CBOR byte string.
 func (h Hash) MarshalCBOR() ([]byte, error) {

@@ -2,7 +2,6 @@ package kv
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +10,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"redhen/provision/atomicfile"
+	"redhen/provision/fastsha256"
 )
 
 // Snapshot describes a file that [Store.WriteSnapshot] wrote.
@@ -224,7 +224,7 @@ func HashFile(path string) (size int64, sum [32]byte, err error) {
 		return 0, sum, err
 	}
 	defer f.Close()
-	h := sha256.New()
+	h := fastsha256.New()
 	if size, err = io.Copy(h, f); err != nil {
 		return 0, sum, err
 	}

@@ -3,7 +3,6 @@ package importer
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -18,6 +17,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/filetype"
 	"redhen/appliance/media/photometa"
+	"redhen/provision/fastsha256"
 	"redhen/raftnode/storage/manifest"
 )
 
@@ -120,7 +120,7 @@ func (s *scanner) walkSource(ctx context.Context) error {
 	}
 	s.MissingPartCount, s.MissingPartNumbers = s.exportParts.missingParts()
 	s.TakeoutPartCount = s.exportParts.countTakeoutParts()
-	sum := sha256.New()
+	sum := fastsha256.New()
 	for _, it := range s.items {
 		fmt.Fprintf(sum, "%q %d\n", it.Name(), it.Size)
 	}

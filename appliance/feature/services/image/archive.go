@@ -4,7 +4,6 @@ import (
 	"archive/tar"
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -19,6 +18,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
 	"redhen/appliance/i18n"
+	"redhen/provision/fastsha256"
 	"redhen/provision/statedir"
 )
 
@@ -117,7 +117,7 @@ func (a *archive) addEntry(h *tar.Header, content io.Reader) error {
 	case tar.TypeLink:
 		a.links[name] = path.Join("/", h.Linkname)
 	case tar.TypeReg:
-		hash := sha256.New()
+		hash := fastsha256.New()
 		n, err := io.Copy(io.MultiWriter(a.spool, hash), content)
 		if e, ok := errors.AsType[*fs.PathError](err); ok && e.Op == "write" {
 			return err

@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"compress/gzip"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -20,6 +19,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"redhen/appliance/i18n"
+	"redhen/provision/fastsha256"
 )
 
 const (
@@ -75,7 +75,7 @@ func readLayer(ctx context.Context, store Store, layer *v1.Descriptor, limit int
 func (v *variant) measure(ctx context.Context, store Store, limit int64) error {
 	for i := range v.Layers {
 		err := readLayer(ctx, store, &v.Layers[i], limit-v.UnpackedBytes, func(r io.Reader) error {
-			hash := sha256.New()
+			hash := fastsha256.New()
 			err := v.measureLayer(ctx, io.TeeReader(r, hash), limit)
 			if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 				return tooLarge(limit)

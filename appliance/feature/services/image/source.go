@@ -3,7 +3,6 @@ package image
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -21,6 +20,7 @@ import (
 
 	"redhen/appliance/feature/services/objects"
 	"redhen/appliance/i18n"
+	"redhen/provision/fastsha256"
 	"redhen/provision/sleep"
 )
 
@@ -273,7 +273,7 @@ type verifier struct {
 }
 
 func newVerifier(r io.Reader, d v1.Descriptor) *verifier {
-	return &verifier{content: io.LimitedReader{R: r, N: d.Size + 1}, want: d.Digest, hash: sha256.New()}
+	return &verifier{content: io.LimitedReader{R: r, N: d.Size + 1}, want: d.Digest, hash: fastsha256.New()}
 }
 
 func (v *verifier) Read(p []byte) (int, error) {
@@ -296,7 +296,7 @@ func digestOf(h hash.Hash) v1.Hash {
 }
 
 func digestOfBytes(content []byte) v1.Hash {
-	h := sha256.New()
+	h := fastsha256.New()
 	h.Write(content)
 	return digestOf(h)
 }

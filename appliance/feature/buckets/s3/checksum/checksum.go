@@ -4,12 +4,13 @@ package checksum
 import (
 	"crypto/md5"
 	"crypto/sha1"
-	"crypto/sha256"
 	"encoding/binary"
 	"hash"
 	"hash/crc32"
 	"hash/crc64"
 	"strings"
+
+	"redhen/provision/fastsha256"
 )
 
 // HeaderPrefix precedes the algorithm's name in the header that carries a checksum.
@@ -45,7 +46,7 @@ func (a Algorithm) New() hash.Hash {
 	case SHA1:
 		return sha1.New()
 	case SHA256:
-		return sha256.New()
+		return fastsha256.New()
 	}
 	return nil
 }

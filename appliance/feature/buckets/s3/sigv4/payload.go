@@ -2,7 +2,6 @@ package sigv4
 
 import (
 	"bufio"
-	"crypto/sha256"
 	"encoding/hex"
 	"hash"
 	"io"
@@ -11,6 +10,7 @@ import (
 	"strings"
 
 	"redhen/appliance/feature/buckets/s3/s3error"
+	"redhen/provision/fastsha256"
 )
 
 // The values of x-amz-content-sha256 other than a hash.
@@ -45,16 +45,16 @@ func (s *Signature) OpenPayload(body io.Reader) (Payload, error) {
 	case signedChunks, signedChunksWithTrailer, unsignedChunksWithTrailer:
 		return s.openChunks(body)
 	}
-	if sum, err := hex.DecodeString(s.payloadHash); err != nil || len(sum) != sha256.Size {
+	if sum, err := hex.DecodeString(s.payloadHash); err != nil || len(sum) != fastsha256.Size {
 		return Payload{}, s3error.InvalidArgument.Withf("x-amz-content-sha256 is neither a SHA-256 hash nor a supported payload form.")
 	}
-	return Payload{Reader: &hashedReader{body, sha256.New(), s.payloadHash}, Size: s.request.ContentLength}, nil
+	return Payload{Reader: &hashedReader{body, fastsha256.New(), s.payloadHash}, Size: s.request.ContentLength}, nil
 }
 
 func (s *Signature) openChunks(body io.Reader) (Payload, error) {
 	c := &chunkReader{signature: s, body: bufio.NewReaderSize(body, maxLineBytes), previousSignature: s.value, trailer: http.Header{}}
 	if s.payloadHash != unsignedChunksWithTrailer {
-		c.chunkHash = sha256.New()
+		c.chunkHash = fastsha256.New()
 	}
 	declared := s.request.Header.Get("X-Amz-Decoded-Content-Length")
 	if declared == "" {
