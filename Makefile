@@ -330,5 +330,8 @@ else
 	@$(GO) test -run '^$$' -bench . -benchtime 1s $(PKGS) | awk '/^Benchmark/ { for (i = 3; i < NF; i += 2) print $$1, $$i, $$(i+1) }'
 endif
 
+bench-arm64: ## Count the instructions of hashes, ciphers and thumbnails on an emulated Pi 4 and Pi 5
+	@cd cmd/redhen/e2e/arm64bench && $(GO_TEST) -tags bench
+
 growth: ## Simulate circles of 3, 10 and 32 boxes, and print what each box spends
 	@$(SIMULATE) $(GO_TEST) -tags bench -cpu 1 -v -run '^TestGrowth' ./appliance/appliancetest | grep -av '^\(===\|--- PASS\|PASS\|ok\)'
