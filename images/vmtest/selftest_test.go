@@ -29,8 +29,8 @@ func TestSelfTest_FullTestOfHealthyBox(t *testing.T) {
 	anna.submitForm("/box/selftest", url.Values{"kind": {"full"}})
 	report := waitForCardReport(t, m, c.DiskImagePath, "The test found")
 	checkReportLines(t, report,
-		"OK Computer", "Not tried Wi-Fi", "OK Storage", "OK Saving speed", "Not tried Power supply", "Not tried Temperature",
-		"OK Update rollback", "OK Automatic restart",
+		"OK Computer", "Not tried Wi-Fi", "OK Storage", "OK Saving speed", "OK File speed",
+		"Not tried Power supply", "Not tried Temperature", "OK Update rollback", "OK Automatic restart",
 		"Problem Network: The box is on your network but can’t reach the internet", "Not tried Clock", // the machine has no internet
 		"/sys_vendor: QEMU", "/size: 4194304")
 	if a, b := bootCount(m, layout.SlotA), bootCount(m, layout.SlotB); a != 2 || b != 3 {

@@ -32,7 +32,7 @@ type SelfTestReport struct {
 
 // SelfTestResult is the result for one part of a box.
 type SelfTestResult struct {
-	Part    string   `json:"part"`              // board, network, radio, clock, disk, flush, power, heat, slot or watchdog
+	Part    string   `json:"part"`              // board, network, radio, clock, disk, flush, speed, power, heat, slot or watchdog
 	Verdict string   `json:"verdict"`           // ok, problem or not-tried
 	Message string   `json:"message"`           // what the check found
 	Advice  string   `json:"advice,omitempty"`  // what to do about a problem

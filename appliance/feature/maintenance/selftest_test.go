@@ -28,7 +28,7 @@ func TestSelfTest_OnlyTheKeeperRunsItOnThePage(t *testing.T) {
 		anna.PostForm("/box/selftest", "kind", "quick")
 		w.WaitUntil("the test has ended", time.Minute, func() bool { return strings.Contains(anna.Get("/box/selftest").Body, "The test found 1 problem") })
 		page, report := anna.Get("/box/selftest").Body, anna.Get("/box/selftest/report").Body
-		for _, text := range []string{"The clock shows the year 2000", "so that it can set its clock", "read back correctly", "The operating system takes care of this", "sys_vendor: QEMU"} {
+		for _, text := range []string{"The clock shows the year 2000", "so that it can set its clock", "read back correctly", "and sends them at", "The operating system takes care of this", "sys_vendor: QEMU"} {
 			if !strings.Contains(page, text) || !strings.Contains(report, text) {
 				t.Errorf("the page or the report lacks %q:\n%s", text, report)
 			}

@@ -13,21 +13,25 @@ import (
 // newSelfTester returns the component that checks the hardware of this box.
 func newSelfTester(c *core.Core) *selftest.Tester {
 	cfg := selftest.Config{
-		StateDir:     core.CanonicalPath(c.Config.StateDir),
-		BootDir:      c.Config.BootDir,
-		MachineFS:    c.Config.MachineFS,
-		Updater:      c.Release.Updater,
-		FreeSpace:    c.Config.FreeSpace,
-		Network:      func() selftest.Network { return selfTestNetwork(c) },
-		KernelLog:    kmsg.Read,
-		PrivateNames: func() []string { return privateNames(c) },
-		Logger:       c.Log,
+		StateDir:      core.CanonicalPath(c.Config.StateDir),
+		BootDir:       c.Config.BootDir,
+		MachineFS:     c.Config.MachineFS,
+		Updater:       c.Release.Updater,
+		FreeSpace:     c.Config.FreeSpace,
+		Network:       func() selftest.Network { return selfTestNetwork(c) },
+		ConnectToSelf: selftest.ConnectOverLoopback,
+		KernelLog:     kmsg.Read,
+		PrivateNames:  func() []string { return privateNames(c) },
+		Logger:        c.Log,
 	}
 	if card, ok := c.Config.UpdateConfig.SDCardInstallTarget(); ok {
 		cfg.Card = &card
 		if c.Config.OverrideP2PConfig == nil { // a box on a simulated network contacts no real server
 			cfg.InternetClockOffset = selftest.QueryInternetClock
 		}
+	}
+	if c.Config.OverrideP2PConfig != nil { // a box on a simulated network opens no real socket
+		cfg.ConnectToSelf = selftest.ConnectInMemory
 	}
 	if c.Wifi != nil {
 		cfg.Wifi = c.Wifi.State

@@ -21,7 +21,7 @@ func TestQuickTest_HealthyPi(t *testing.T) {
 		r := b.runTest(false)
 		b.checkResults(r, map[Part]string{
 			PartBoard: "board.ok", PartNetwork: "network.ok", PartRadio: "radio.joined", PartClock: "clock.ok", PartDisk: "disk.ok",
-			PartFlush: "flush.ok", PartPower: "power.ok", PartHeat: "heat.ok", PartSlot: "skip.quick", PartWatchdog: "skip.quick",
+			PartFlush: "flush.ok", PartSpeed: "speed.ok", PartPower: "power.ok", PartHeat: "heat.ok", PartSlot: "skip.quick", PartWatchdog: "skip.quick",
 		})
 		if b.bootedSlots != "a" || b.cardFile("redhen/b/vmlinuz") != "" {
 			t.Errorf("the quick test booted %q or wrote the second slot", b.bootedSlots)
@@ -67,9 +67,9 @@ func TestQuickTest_FindsPlantedFaults(t *testing.T) {
 			b.clockErr, b.network.PeerClocks = os.ErrDeadlineExceeded, []time.Time{time.Now().Add(time.Hour), time.Now()}
 		}, want{PartClock: "clock.ok"}},
 		{"slow disk", "vm", func(b *fakeBox) { b.disk.blockTime = time.Second }, want{PartDisk: "disk.slow", PartFlush: "flush.ok"}},
-		{"write error", "vm", func(b *fakeBox) { b.disk.syncErr = syscall.EIO }, want{PartDisk: "disk.failed", PartFlush: "skip.unsafe"}},
+		{"write error", "vm", func(b *fakeBox) { b.disk.syncErr = syscall.EIO }, want{PartDisk: "disk.failed", PartFlush: "skip.unsafe", PartSpeed: "skip.unsafe"}},
 		{"counterfeit card", "vm", func(b *fakeBox) { b.disk.realBlocks = 8 }, want{PartDisk: "disk.corrupt"}},
-		{"full disk", "vm", func(b *fakeBox) { b.freeBytes-- }, want{PartDisk: "disk.full"}},
+		{"full disk", "vm", func(b *fakeBox) { b.freeBytes-- }, want{PartDisk: "disk.full", PartSpeed: "disk.full"}},
 		{"file system errors", "vm", func(b *fakeBox) {
 			b.set("proc/self/mountinfo", "1 1 254:4 / / rw - ext4 /dev/vda4 rw\n")
 			b.set("sys/fs/ext4/vda4/lifetime_write_kbytes", "1")

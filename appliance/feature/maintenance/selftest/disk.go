@@ -126,14 +126,19 @@ func (t *Tester) checkDisk(ctx context.Context) []Result {
 	return []Result{r.with(describeDisk(t.cfg.MachineFS, volume)...)}
 }
 
-// measureDisk writes to the disk and reads the data back. It uses at most half of the space that is
-// free for users' files.
-func (t *Tester) measureDisk(ctx context.Context) Result {
+// scratchBlockLimit returns how many blocks a check may write. They take at most half of the space
+// that is free for users' files.
+func (t *Tester) scratchBlockLimit() (int, error) {
 	free, err := t.cfg.FreeSpace()
+	return int(min((free-facts.DiskFullBytes)/2/blockSize, maxTestBlocks)), err
+}
+
+// measureDisk writes to the disk and reads the data back.
+func (t *Tester) measureDisk(ctx context.Context) Result {
+	limit, err := t.scratchBlockLimit()
 	if err != nil {
 		return diskFailure(PartDisk, err)
 	}
-	limit := min((free-facts.DiskFullBytes)/2/blockSize, maxTestBlocks)
 	if limit < minTestBlocks {
 		return notTried(PartDisk, "selftest.disk.full")
 	}
@@ -143,7 +148,7 @@ func (t *Tester) measureDisk(ctx context.Context) Result {
 	}
 	defer f.Close()
 	pattern, begin := newTestPattern(), time.Now()
-	blocks, err := pattern.write(ctx, f, int(limit))
+	blocks, err := pattern.write(ctx, f, limit)
 	written := time.Now()
 	if err == nil {
 		err = pattern.verify(ctx, f, blocks)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -52,6 +53,8 @@ type fakeBox struct {
 	holdsLease  bool
 	isInstalled bool // runs on an ordinary Linux system
 
+	connectToSelf func() (client, server net.Conn, err error)
+
 	// firmware returns the slot that boots after an orderly restart.
 	firmware       func() layout.Slot
 	isWatchdogDead bool
@@ -74,6 +77,7 @@ func withBox(t *testing.T, boardName string, fn func(*fakeBox)) {
 			freeBytes: facts.DiskFullBytes + 2*minTestBlocks*blockSize, disk: fakeDisk{syncTime: 5 * time.Millisecond}, releaseNumber: 7,
 		}
 		b.firmware = b.piFirmware
+		b.connectToSelf = ConnectInMemory
 		b.link("proc/1/fd/7", "/dev/watchdog")
 		b.writeCardFile(layout.ConfigTxt, string(slot.DefaultPiConfig(layout.SlotA)))
 		b.writeCardFile("redhen/a/vmlinuz", "kernel")
@@ -157,6 +161,7 @@ func (b *fakeBox) startProgram() {
 		StateDir: b.stateDir, BootDir: b.bootDir, MachineFS: b.files, Updater: b.updater, Card: &card, Logger: slog.New(slog.DiscardHandler),
 		FreeSpace:           func() (int64, error) { return b.freeBytes, nil },
 		Network:             func() Network { return b.network },
+		ConnectToSelf:       b.connectToSelf,
 		Wifi:                func() (wifi.State, bool) { return b.radio, true },
 		InternetClockOffset: func(context.Context) (time.Duration, error) { return b.clockOffset, b.clockErr },
 		KernelLog:           func() ([]kmsg.Record, error) { return b.kernelLog, nil },
@@ -171,6 +176,7 @@ func (b *fakeBox) startProgram() {
 	}
 	b.tester = New(cfg)
 	b.tester.loadCPU = func(context.Context) {}
+	b.tester.speedBlocks = 1
 	b.tester.openScratch = func() (scratchFile, error) { f := b.disk; return &f, nil }
 }
 
@@ -277,7 +283,8 @@ func (d *fakeDisk) ReadAt(p []byte, at int64) (int, error) {
 		return copy(p, cached), nil
 	}
 	time.Sleep(time.Second)
-	return copy(p, d.medium[d.address(at)]), nil
+	d.cache[at] = d.medium[d.address(at)]
+	return copy(p, d.cache[at]), nil
 }
 
 func (d *fakeDisk) Sync() error {

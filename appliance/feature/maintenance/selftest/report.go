@@ -21,6 +21,7 @@ const (
 	PartClock    Part = "clock"
 	PartDisk     Part = "disk"
 	PartFlush    Part = "flush"
+	PartSpeed    Part = "speed"
 	PartPower    Part = "power"
 	PartHeat     Part = "heat"
 	PartSlot     Part = "slot"
@@ -29,7 +30,7 @@ const (
 
 // Parts returns all parts in the order in which they are checked.
 func Parts() []Part {
-	return []Part{PartBoard, PartNetwork, PartRadio, PartClock, PartDisk, PartFlush, PartPower, PartHeat, PartSlot, PartWatchdog}
+	return []Part{PartBoard, PartNetwork, PartRadio, PartClock, PartDisk, PartFlush, PartSpeed, PartPower, PartHeat, PartSlot, PartWatchdog}
 }
 
 // Title returns the name of the part in the language of tr.

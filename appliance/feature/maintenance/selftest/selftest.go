@@ -2,8 +2,8 @@
 // and can therefore be sent to anyone.
 //
 // The quick test checks the board, the network, the radio, the clock, the disk, and the power supply
-// and cooling under load. The full test also restarts the box, to try the second A/B slot and the
-// hardware watchdog.
+// and cooling under load. It also measures the speed of hashing, synced writes and downloads. The
+// full test also restarts the box, to try the second A/B slot and the hardware watchdog.
 //
 // A test records each step in a state file before the step begins, and never repeats a recorded
 // step. It therefore continues after its own restarts, and ends after any crash.
@@ -15,6 +15,7 @@ import (
 	"errors"
 	"io/fs"
 	"log/slog"
+	"net"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -41,6 +42,8 @@ type Config struct {
 
 	FreeSpace func() (int64, error) // bytes available in StateDir
 	Network   func() Network
+	// ConnectToSelf returns both ends of a new connection, over which the test measures a download.
+	ConnectToSelf func() (client, server net.Conn, err error)
 	// Wifi returns the state of the radio, or false if there is none. If the field is nil, redhen
 	// does not manage Wi-Fi.
 	Wifi func() (wifi.State, bool)
@@ -84,9 +87,10 @@ type Tester struct {
 	started     chan struct{} // tells Run that Start has begun a test; capacity 1
 	interrupted bool          // the previous process ended during a test
 
-	// Tests replace these functions.
+	// Tests replace these fields.
 	openScratch func() (scratchFile, error)
 	loadCPU     func(context.Context)
+	speedBlocks int // the most blocks that a measurement of the speed check processes
 
 	// Only Run uses these fields.
 	diskVerified   bool   // the disk has returned the data that this test wrote
@@ -99,7 +103,7 @@ type Tester struct {
 // New returns a Tester. It must be called before the Updater runs, because a test in progress may
 // have to keep the Updater from confirming the running slot.
 func New(cfg Config) *Tester {
-	t := &Tester{cfg: cfg, started: make(chan struct{}, 1), loadCPU: loadCPU}
+	t := &Tester{cfg: cfg, started: make(chan struct{}, 1), loadCPU: loadCPU, speedBlocks: maxSpeedBlocks}
 	t.openScratch = func() (scratchFile, error) { return createScratchFile(cfg.StateDir) }
 	if b, err := atomicfile.Read(t.statePath(), maxStateFileSize); err == nil {
 		t.state = parseState(b)
@@ -209,7 +213,7 @@ func (t *Tester) runTest(ctx context.Context) error {
 		run  func(context.Context) []Result
 	}{
 		{PartBoard, t.checkBoard}, {PartNetwork, t.checkNetwork}, {PartRadio, t.checkRadio}, {PartClock, t.checkClock},
-		{PartDisk, t.checkDisk}, {PartFlush, t.checkFlush}, {PartPower, t.checkUnderLoad},
+		{PartDisk, t.checkDisk}, {PartFlush, t.checkFlush}, {PartSpeed, t.checkSpeed}, {PartPower, t.checkUnderLoad},
 	} {
 		_ = t.begin(step(c.part)) // a box whose disk fails still needs its report
 		results := c.run(ctx)
