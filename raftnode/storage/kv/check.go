@@ -92,27 +92,41 @@ func (s *Store) checkFileStillAtPath() error {
 // commitInfo identifies the last transaction of a file and the raft index that it applied.
 type commitInfo struct{ txID, appliedIndex uint64 }
 
-// checkNotRolledBack checks that the file has not lost its last transaction. It runs before every
-// transaction. If the newest meta page were corrupt, bbolt would silently fall back to the previous
-// one. If both were corrupt, bbolt would panic with its locks held.
+// checkNotRolledBack checks that the file has not lost its last transaction.
 func (s *Store) checkNotRolledBack() error {
-	last := s.lastCommit.Load()
-	m, err := readNewestMetaPage(s.file)
+	tx, err := s.beginCheckedRead()
 	if err != nil {
 		return err
 	}
-	if m.txID < last.txID || m.txID > s.lastCommit.Load().txID+1 {
-		return damageErrorf("at transaction %d, not %d", m.txID, last.txID)
+	return tx.Rollback()
+}
+
+// beginCheckedRead begins a read transaction, unless the file has lost its last transaction. That
+// check precedes every transaction. If the newest meta page were corrupt, bbolt would silently fall
+// back to the previous one. If both were corrupt, bbolt would panic with its locks held.
+func (s *Store) beginCheckedRead() (tx *bolt.Tx, err error) {
+	last := s.lastCommit.Load()
+	m, err := s.metaPages.newest()
+	if err != nil {
+		return nil, err
 	}
-	return recoverBoltPanics(func() error {
-		return s.db.View(func(tx *bolt.Tx) error {
-			at, err := readAppliedPosition(tx)
-			if err == nil && at.index < last.appliedIndex {
-				return damageErrorf("back at entry %d of %d", at.index, last.appliedIndex)
-			}
+	if m.txID < last.txID || m.txID > s.lastCommit.Load().txID+1 {
+		return nil, damageErrorf("at transaction %d, not %d", m.txID, last.txID)
+	}
+	err = recoverBoltPanics(func() (err error) {
+		if tx, err = s.db.Begin(false); err != nil {
 			return err
-		})
+		}
+		at, err := readAppliedPosition(tx)
+		if err == nil && at.index < last.appliedIndex {
+			return damageErrorf("back at entry %d of %d", at.index, last.appliedIndex)
+		}
+		return err
 	})
+	if err != nil && tx != nil {
+		tx.Rollback()
+	}
+	return tx, err
 }
 
 // update runs fn in a write transaction, like bbolt's Update. It does not use Update, because after

@@ -47,9 +47,10 @@ type Store struct {
 
 	// dbMu is read-locked by every user of db, and write-locked by [Store.Replace] and
 	// [Store.Close].
-	dbMu sync.RWMutex
-	db   *bolt.DB // nil once the store is closed
-	file *os.File // the file underlying db
+	dbMu      sync.RWMutex
+	db        *bolt.DB        // nil once the store is closed
+	file      *os.File        // the file underlying db
+	metaPages mappedMetaPages // of file
 
 	lastCommit    atomic.Pointer[commitInfo]
 	fullyVerified atomic.Bool // the whole file has been verified since it was opened
@@ -118,6 +119,9 @@ func (s *Store) open(lazy bool) error {
 		})
 	})
 	if err != nil {
+		return errors.Join(err, db.Close())
+	}
+	if s.metaPages, err = mapMetaPages(file); err != nil {
 		return errors.Join(err, db.Close())
 	}
 	db.AllocSize = fileGrowthStepBytes
@@ -322,23 +326,18 @@ func (s *Store) readWithChanges(top *changeSet, fn func(Reader) error) error {
 // aborting is not nil, setting it ends the reader's long scans. The caller must hold mu, which
 // ensures that the file contains no changes newer than those being flushed.
 func (s *Store) beginLayeredRead(top *changeSet, aborting *atomic.Bool) (*bolt.Tx, Reader, error) {
-	if err := s.checkNotRolledBack(); err != nil {
+	tx, err := s.beginCheckedRead()
+	if err != nil {
 		return nil, nil, err
 	}
-	var tx *bolt.Tx
 	var r Reader
-	err := recoverBoltPanics(func() (err error) {
-		if tx, err = s.db.Begin(false); err != nil {
-			return err
-		}
+	err = recoverBoltPanics(func() error {
 		f := newFileReader(tx)
 		r, f.abortingScans = f, aborting
 		return nil
 	})
 	if err != nil {
-		if tx != nil { // the data bucket was unreadable
-			tx.Rollback()
-		}
+		tx.Rollback()
 		return nil, nil, err
 	}
 	for _, c := range []*changeSet{s.flushingChanges, top} {
@@ -501,5 +500,5 @@ func (s *Store) closeFiles() error {
 	s.backup.close()
 	db := s.db
 	s.db = nil
-	return recoverBoltPanics(db.Close)
+	return errors.Join(recoverBoltPanics(db.Close), s.metaPages.unmap())
 }

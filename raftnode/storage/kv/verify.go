@@ -130,13 +130,20 @@ func parseMetaPage(page []byte) (metaPage, bool) {
 }
 
 // readNewestMetaPage returns the newest valid meta page, which is the one that bbolt would choose.
-func readNewestMetaPage(file io.ReaderAt) (newest metaPage, err error) {
-	found := false
-	for i := range int64(2) {
-		b := make([]byte, rootChecksumOffset+8)
-		if err := readAt(file, b, i*pageSize); err != nil && !errors.Is(err, ErrDamaged) {
-			return newest, err
+func readNewestMetaPage(file io.ReaderAt) (metaPage, error) {
+	var pages [2][rootChecksumOffset + 8]byte
+	for i := range pages {
+		if err := readAt(file, pages[i][:], int64(i)*pageSize); err != nil && !errors.Is(err, ErrDamaged) {
+			return metaPage{}, err
 		}
+	}
+	return chooseNewestMetaPage(pages[0][:], pages[1][:])
+}
+
+// chooseNewestMetaPage parses the newest of the pages that are valid meta pages.
+func chooseNewestMetaPage(pages ...[]byte) (newest metaPage, err error) {
+	found := false
+	for _, b := range pages {
 		switch m, ok := parseMetaPage(b); {
 		case !ok:
 		case !found || m.txID > newest.txID:
