@@ -55,8 +55,8 @@ func (c *rosterCache) longestCachedPrefix(v View, length uint64) (best *roster.S
 		if n > length || int(n) <= best.ChangeCount() {
 			continue
 		}
-		var row rosterRow
-		if v.get(rosterKey(n-1), &row) && row.HeadHash == s.HeadHash() {
+		head := s.HeadHash()
+		if bytes.HasSuffix(v.r.Get(rosterKey(n-1)), head[:]) { // an encoded rosterRow ends with its hash
 			best = s
 		}
 	}

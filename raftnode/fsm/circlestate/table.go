@@ -72,7 +72,7 @@ type stateMeta struct {
 // verified before.
 type rosterRow struct {
 	Change   roster.Change `cbor:"1,keyasint"`
-	HeadHash [32]byte      `cbor:"2,keyasint"`
+	HeadHash [32]byte      `cbor:"2,keyasint"` // must stay the last field; see rosterCache.longestCachedPrefix
 }
 
 // outcomeRow is the stored outcome of an applied command. It is used to deduplicate commands.

@@ -261,13 +261,14 @@ func (o *Outbox) VisibleWrites() []catalog.Write {
 }
 
 func (o *Outbox) visibleActiveWrites() []catalog.Write {
-	if len(o.writes) == 0 {
-		return nil
+	isVisible := func(p *PendingWrite) bool { return p.journaled || p.forceVisible }
+	if !slices.ContainsFunc(o.writes, isVisible) {
+		return nil // the usual case, which need not read the format level
 	}
 	if level := o.spaceInfo.FormatLevel(); o.visibleWritesCache == nil || o.visibleWritesCacheLevel != level {
 		o.visibleWritesCache, o.visibleWritesCacheLevel = []catalog.Write{}, level
 		for _, p := range o.writes {
-			if p.journaled || p.forceVisible {
+			if isVisible(p) {
 				o.visibleWritesCache = append(o.visibleWritesCache, p.atFormatLevel(level))
 			}
 		}

@@ -28,7 +28,10 @@ func (s *Store) Check(ctx context.Context) error {
 }
 
 func (s *Store) verifyOpenFile(ctx context.Context) error {
-	if err := errors.Join(s.checkFileStillAtPath(), s.checkNotRolledBack()); err != nil {
+	s.mu.Lock()
+	err := s.checkNotRolledBack()
+	s.mu.Unlock()
+	if err := errors.Join(s.checkFileStillAtPath(), err); err != nil {
 		return err
 	}
 	return recoverBoltPanics(func() error {
@@ -92,9 +95,10 @@ func (s *Store) checkFileStillAtPath() error {
 // commitInfo identifies the last transaction of a file and the raft index that it applied.
 type commitInfo struct{ txID, appliedIndex uint64 }
 
-// checkNotRolledBack checks that the file has not lost its last transaction.
+// checkNotRolledBack checks that the file has not lost its last transaction. It has the locking
+// rules of beginCheckedRead.
 func (s *Store) checkNotRolledBack() error {
-	tx, err := s.beginCheckedRead()
+	tx, _, err := s.beginCheckedRead()
 	if err != nil {
 		return err
 	}
@@ -104,29 +108,32 @@ func (s *Store) checkNotRolledBack() error {
 // beginCheckedRead begins a read transaction, unless the file has lost its last transaction. That
 // check precedes every transaction. If the newest meta page were corrupt, bbolt would silently fall
 // back to the previous one. If both were corrupt, bbolt would panic with its locks held.
-func (s *Store) beginCheckedRead() (tx *bolt.Tx, err error) {
+//
+// At most one transaction may commit during the call (see newFileReader). Holding mu or flushMu
+// ensures that.
+func (s *Store) beginCheckedRead() (tx *bolt.Tx, r *fileReader, err error) {
 	last := s.lastCommit.Load()
 	m, err := s.metaPages.newest()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if m.txID < last.txID || m.txID > s.lastCommit.Load().txID+1 {
-		return nil, damageErrorf("at transaction %d, not %d", m.txID, last.txID)
+		return nil, nil, damageErrorf("at transaction %d, not %d", m.txID, last.txID)
 	}
 	err = recoverBoltPanics(func() (err error) {
 		if tx, err = s.db.Begin(false); err != nil {
 			return err
 		}
-		at, err := readAppliedPosition(tx)
-		if err == nil && at.index < last.appliedIndex {
-			return damageErrorf("back at entry %d of %d", at.index, last.appliedIndex)
+		r = newFileReader(tx)
+		if index := r.appliedIndex(); index < last.appliedIndex {
+			return damageErrorf("back at entry %d of %d", index, last.appliedIndex)
 		}
-		return err
+		return nil
 	})
 	if err != nil && tx != nil {
 		tx.Rollback()
 	}
-	return tx, err
+	return tx, r, err
 }
 
 // update runs fn in a write transaction, like bbolt's Update. It does not use Update, because after

@@ -27,7 +27,8 @@ const maxLeafPagesAfterScanAbort = 32
 type fileReader struct {
 	mmapData      []byte
 	freePages     freeList
-	root          treePage
+	fileRoot      treePage     // lists the buckets
+	root          treePage     // of the data bucket
 	leafLevel     int          // level of the leaves; the root is at level 0
 	abortingScans *atomic.Bool // set by Store.AbortLongScans to end long scans with ErrClosed; if nil, scans always complete
 }
@@ -60,7 +61,8 @@ func newFileReader(tx *bolt.Tx) *fileReader {
 			panicCorrupt("list of free pages")
 		}
 	}
-	f.root = f.dataBucketRoot(f.loadPage(m.rootPageID))
+	f.fileRoot = f.loadPage(m.rootPageID)
+	f.root = f.bucketRoot(0, dataBucket)
 	for p := f.root; !p.isLeaf; p = f.childPage(p, 0) {
 		if f.leafLevel++; f.leafLevel > maxTreeDepth {
 			panicCorrupt("page %d: too deep", p.id())
@@ -69,13 +71,27 @@ func newFileReader(tx *bolt.Tx) *fileReader {
 	return f
 }
 
-// dataBucketRoot returns the root page of the data bucket, given the root page of the file.
-func (f *fileReader) dataBucketRoot(root treePage) treePage {
-	if !root.isLeaf || !root.hasFirstKey(dataBucket) {
+// appliedIndex returns the index of the last raft entry that the file contains. It is much faster
+// than [readAppliedPosition], and relies on the meta bucket being a single leaf.
+func (f *fileReader) appliedIndex() uint64 {
+	meta := fileReader{root: f.bucketRoot(1, metaBucket)}
+	if !meta.root.isLeaf {
+		panicCorrupt("meta bucket")
+	}
+	at := meta.Get(appliedPositionKey)
+	if len(at) != 16 {
+		panicCorrupt("applied index")
+	}
+	return binary.BigEndian.Uint64(at)
+}
+
+// bucketRoot returns the root page of a bucket, which must be element i of the file's root page.
+func (f *fileReader) bucketRoot(i int, name []byte) treePage {
+	if !f.fileRoot.isLeaf || i >= f.fileRoot.elementCount {
 		panicCorrupt("root page")
 	}
-	e, ok := root.elementAt(0)
-	if !ok || len(e.value) < bucketHeaderSize {
+	e, ok := f.fileRoot.elementAt(i)
+	if !ok || !bytes.Equal(e.key, name) || len(e.value) < bucketHeaderSize {
 		panicCorrupt("root page")
 	}
 	if id := binary.LittleEndian.Uint64(e.value); id != 0 {

@@ -85,21 +85,13 @@ func (s *Store) flushAndView(afterFlush func()) (m flushedView, err error) {
 	if err := s.flushLocked(); err != nil {
 		return m, err
 	}
-	if err := s.checkNotRolledBack(); err != nil {
+	if m.tx, m.recordReader, err = s.beginCheckedRead(); err != nil {
 		return m, err
 	}
 	afterFlush()
-	err = recoverBoltPanics(func() (err error) {
-		if m.tx, err = s.db.Begin(false); err == nil {
-			m.recordReader, m.checksumSum = newFileReader(m.tx), s.checksumSum
-			m.recordReader.abortingScans = &s.abortingScans
-		}
-		return err
-	})
-	if err != nil && m.tx != nil {
-		m.tx.Rollback()
-	}
-	return m, err
+	m.checksumSum = s.checksumSum
+	m.recordReader.abortingScans = &s.abortingScans
+	return m, nil
 }
 
 // writeStateFile writes a new state file with the records of r, and returns the sum of their

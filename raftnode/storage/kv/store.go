@@ -326,20 +326,12 @@ func (s *Store) readWithChanges(top *changeSet, fn func(Reader) error) error {
 // aborting is not nil, setting it ends the reader's long scans. The caller must hold mu, which
 // ensures that the file contains no changes newer than those being flushed.
 func (s *Store) beginLayeredRead(top *changeSet, aborting *atomic.Bool) (*bolt.Tx, Reader, error) {
-	tx, err := s.beginCheckedRead()
+	tx, file, err := s.beginCheckedRead()
 	if err != nil {
 		return nil, nil, err
 	}
-	var r Reader
-	err = recoverBoltPanics(func() error {
-		f := newFileReader(tx)
-		r, f.abortingScans = f, aborting
-		return nil
-	})
-	if err != nil {
-		tx.Rollback()
-		return nil, nil, err
-	}
+	file.abortingScans = aborting
+	var r Reader = file
 	for _, c := range []*changeSet{s.flushingChanges, top} {
 		if c != nil && c.Len() > 0 {
 			r = &Layer{r, c}
