@@ -152,6 +152,44 @@ func TestView_DetectsTruncationWhileOpen(t *testing.T) {
 	}
 }
 
+func TestView_DetectsRollbackWhileOpen(t *testing.T) {
+	for name, damage := range map[string]func(file, older []byte, newest metaPage) []byte{
+		"empty file": func(_, _ []byte, _ metaPage) []byte { return nil },
+		"older file": func(_, older []byte, _ metaPage) []byte { return older },
+		"newest meta page lost": func(file, _ []byte, m metaPage) []byte {
+			clear(file[m.txID%2*pageSize:][:pageSize])
+			return file
+		},
+		"both meta pages lost": func(file, _ []byte, _ metaPage) []byte {
+			clear(file[:2*pageSize])
+			return file
+		},
+		"outdated root page": func(file, _ []byte, m metaPage) []byte {
+			const idSize = 8
+			copy(file[m.rootPageID*pageSize+idSize:], file[m.previousRootPageID*pageSize:][idSize:pageSize])
+			return file
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newTestStore(t)
+			var versions [2][]byte
+			for i := range versions {
+				mustApply(t, s, uint64(i+1), fmt.Sprint("key=", i))
+				mustFlush(t, s)
+				b, err := os.ReadFile(s.path)
+				must(t, err)
+				versions[i] = b
+			}
+			newest, err := readNewestMetaPage(s.file)
+			must(t, err)
+			must(t, os.WriteFile(s.path, damage(versions[1], versions[0], newest), 0o600))
+			if err := s.View(func(Reader) error { return nil }); !errors.Is(err, ErrDamaged) {
+				t.Errorf("got %v, want ErrDamaged", err)
+			}
+		})
+	}
+}
+
 func TestOpen_RejectsUnknownFormat(t *testing.T) {
 	s := newTestStore(t)
 	err := s.db.Update(func(tx *bolt.Tx) error {
