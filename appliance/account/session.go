@@ -175,9 +175,13 @@ func (a *Authenticator) verifyClaims(c sessionClaims) (Session, error) {
 	var user circlestate.Account
 	var ok, loggedOut bool
 	var box roster.Box
+	var password circlestate.CredentialOrigin
 	err := a.readCircleState(func(v circlestate.View) {
 		user, ok = v.Account(c.Account)
 		box, _ = v.Roster().Box(c.IssuingBox)
+		if box.Status == roster.StatusLost {
+			password, _ = v.CredentialOrigin(circlestate.CredentialRef{Kind: circlestate.CredPassword, Account: c.Account})
+		}
 		loggedOut = a.cfg.SessionRevocations.IsRevoked(v, c.Account, c.sessionID(), time.UnixMilli(c.Issued))
 	})
 	if err != nil {
@@ -188,6 +192,9 @@ func (a *Authenticator) verifyClaims(c sessionClaims) (Session, error) {
 	switch {
 	case !ok || user.IsRemoved || user.SessionEpoch != c.SessionEpoch:
 		return Session{}, fmt.Errorf("%w: revoked", ErrInvalidSession)
+	case box.Status == roster.StatusLost && password.RosterLenAtCreation >= box.StatusRevision:
+		// After a restore, a new password can repeat a SessionEpoch that only the lost box had reached.
+		return Session{}, fmt.Errorf("%w: older than the password", ErrInvalidSession)
 	case loggedOut:
 		return Session{}, fmt.Errorf("%w: logged out", ErrInvalidSession)
 	case !c.isValidAt(now) && !misdated:
