@@ -58,6 +58,9 @@ func newReview(q *page.Request, id string, c device.Check) *review {
 	if c.HasUnrecordedPast {
 		r.Reasons = append(r.Reasons, q.Translate("devices.review.unrecorded"))
 	}
+	if c.HasLostFiles {
+		r.Reasons = append(r.Reasons, q.Translate("devices.review.lost"))
+	}
 	for _, p := range c.Problems {
 		path := strings.TrimPrefix(p.Path, "/")
 		if p.Kind == device.Rewound {
@@ -122,7 +125,7 @@ func (p *Pages) addAdvice(q *page.Request, r status.Report, c device.Check, v *d
 	case p.Devices.MayHaveLostUploads(v.Status):
 		v.Waiting = q.Translate("devices.waiting.lost")
 		return
-	case c.ProblemCount > 0: // the review names the files
+	case c.ProblemCount > 0, c.HasLostFiles: // the review says what is missing
 		return
 	}
 	ctx, cancel := context.WithTimeout(q.R.Context(), commitCheckTimeout)

@@ -62,6 +62,9 @@ type Check struct {
 	// HasUnrecordedPast means that uploads may have failed, since the user's last review, of which no
 	// box has a record.
 	HasUnrecordedPast bool
+	// HasLostFiles means that the circle has lost files of the user since that review, although no box
+	// need have left: a file list was damaged, or the user's files have started again empty.
+	HasLostFiles bool
 	// PhonesWithProblems names the user's other phones whose photos are missing. Any of them may be
 	// this device under another app password.
 	PhonesWithProblems []string
@@ -78,7 +81,7 @@ type Check struct {
 
 // NeedsReview reports whether there is something that [Tracker.MarkReviewed] would settle.
 func (c Check) NeedsReview() bool {
-	return c.ProblemCount > 0 || len(c.GoneBoxes) > 0 || c.HasUnrecordedPast
+	return c.ProblemCount > 0 || len(c.GoneBoxes) > 0 || c.HasUnrecordedPast || c.HasLostFiles
 }
 
 // DeletableBefore returns a moment before whose day the device's photos can be deleted from it, in
@@ -124,6 +127,9 @@ func (t *Tracker) CheckUploads(ctx context.Context, id ident.AccountID, devices 
 				checks[i].add(a.value[FormerDevices(id)], math.MaxInt64)
 			}
 		}
+	}
+	if err := t.addLosses(acc, devices, checks); err != nil {
+		return nil, err
 	}
 	t.addRewinds(ctx, acc, devices, checks)
 	addOtherPhones(devices, checks)
