@@ -85,7 +85,7 @@ func newFeatures(c *core.Core, options Options) []core.Module {
 		bucket,
 		services.New(c, options.Services, host, bucket),
 		encryption.New(c),
-		backups.New(c, options.Backups, library, gift, merge),
+		backups.New(c, options.Backups, album, library, gift, merge),
 		eviction.New(c, file),
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"redhen/appliance/core"
+	"redhen/appliance/feature/albums"
 	"redhen/appliance/feature/backups/backup"
 	"redhen/appliance/feature/backups/backupui"
 	"redhen/appliance/feature/backups/browse"
@@ -48,7 +49,7 @@ type Module struct {
 }
 
 // New returns the feature.
-func New(c *core.Core, options Options, library *photolib.Library, gift *gifts.Module, merge *merges.Module) *Module {
+func New(c *core.Core, options Options, album *albums.Module, library *photolib.Library, gift *gifts.Module, merge *merges.Module) *Module {
 	m := &Module{Feature: core.Feature{Name: "backups"}, core: c, Service: newService(c)}
 	m.Health.AddFacts = m.addFacts
 	m.Workers = []core.Worker{{Name: "backups", Run: m.Service.RunSchedule}}
@@ -58,7 +59,7 @@ func New(c *core.Core, options Options, library *photolib.Library, gift *gifts.M
 	m.addRestore()
 	m.Service.IncludePreviews(library)
 	library.UseBackup(restoredPreviews{service: m.Service, records: rebuild.Records{Vault: c.Vault}})
-	m.addFetches()
+	m.addFetches(album.Albums.IsWithheldInBackup)
 	m.addRecovery()
 
 	operations := Backups{Circle: c.Circle, Service: m.Service}
@@ -146,10 +147,16 @@ func (m *Module) usbVolumeName(id string) string {
 }
 
 // addFetches lets users find their files in backups, and get them back.
-func (m *Module) addFetches() {
+func (m *Module) addFetches(isWithheld browse.WithheldFunc) {
 	c := m.core
-	fetcher := extract.NewFetcher(m.Service, &c.Spaces, tempPath(c, "fetch"))
-	browser := browse.New(m.Service)
+	fetcher := extract.NewFetcher(extract.FetcherConfig{
+		Backups:     m.Service,
+		Spaces:      &c.Spaces,
+		IsWithheld:  isWithheld,
+		FormatLevel: c.Node.CircleFormatLevel,
+		TempPath:    tempPath(c, "fetch"),
+	})
+	browser := browse.New(m.Service, isWithheld)
 	pages := fetchui.Pages{
 		OpenFile:    browser.Open,
 		HasBackups:  fetcher.HasBackups,

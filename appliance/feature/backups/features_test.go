@@ -52,7 +52,7 @@ func newFeatures(c *core.Core, options backups.Options) []core.Module {
 		merge,
 		handovers.New(c),
 		apps.New(c, base.Albums, base.Sharing),
-		backups.New(c, options, base.Photos.Library, gift, merge),
+		backups.New(c, options, base.Albums, base.Photos.Library, gift, merge),
 	)
 }
 

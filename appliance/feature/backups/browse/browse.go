@@ -39,9 +39,10 @@ type Request struct {
 
 // Browser answers requests. It is safe for concurrent use.
 type Browser struct {
-	backups *backup.Service
-	cache   lazystate.Cache
-	wake    chan struct{}
+	backups    *backup.Service
+	isWithheld WithheldFunc
+	cache      lazystate.Cache
+	wake       chan struct{}
 
 	mu      sync.Mutex // guards the fields below, and the times of the queries
 	queries []*query   // the most recently requested last
@@ -49,8 +50,8 @@ type Browser struct {
 }
 
 // New returns a Browser for the targets of a service.
-func New(backups *backup.Service) *Browser {
-	return &Browser{backups: backups, wake: make(chan struct{}, 1)}
+func New(backups *backup.Service, isWithheld WithheldFunc) *Browser {
+	return &Browser{backups: backups, isWithheld: isWithheld, wake: make(chan struct{}, 1)}
 }
 
 // List returns what is known about a request after a short wait. explain turns errors into warnings.

@@ -1,7 +1,6 @@
 package browse
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strconv"
@@ -10,6 +9,7 @@ import (
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/feature/backups/lazystate"
 	"redhen/provision/ident"
+	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/storage/kv"
 )
@@ -29,6 +29,18 @@ type OwnedSpace struct {
 	Title string // usable as the name of a folder; empty for the user's own files
 }
 
+// WithheldFunc reports whether the owner of a space in a backup must not get its entry e.
+type WithheldFunc func(ctx context.Context, saved circlestate.Space, e catalog.Entry) bool
+
+// FindRecord returns the record of s among the spaces of its backup.
+func (s OwnedSpace) FindRecord(spaces []circlestate.Space) circlestate.Space {
+	i := slices.IndexFunc(spaces, func(sp circlestate.Space) bool { return sp.ID == s.ID })
+	if i < 0 {
+		return circlestate.Space{ID: s.ID}
+	}
+	return spaces[i]
+}
+
 // OwnedSpaces returns what a user may read in a backup with the given spaces: their own files first, and
 // then the albums, shared folders and sites that they owned at that time. Membership gives no access,
 // because it may have ended since.
@@ -36,16 +48,30 @@ func OwnedSpaces(user circlestate.Account, spaces []circlestate.Space) []OwnedSp
 	owned := []OwnedSpace{{ID: user.PersonalSpace}}
 	for _, sp := range spaces {
 		if sp.OwnerID == user.ID && sp.ID != user.PersonalSpace && sp.Bucket == nil && sp.DeletedAt == 0 {
-			owned = append(owned, OwnedSpace{sp.ID, sp.ID.String(), strings.ReplaceAll(cmp.Or(sp.Title, sp.Name), "/", "-")})
+			owned = append(owned, OwnedSpace{sp.ID, sp.ID.String(), folderNameOf(sp)})
 		}
 	}
 	return owned
 }
 
-// savedSpace is an [OwnedSpace] with its state.
+// folderNameOf returns the title of a space as a single element of a path.
+func folderNameOf(sp circlestate.Space) string {
+	if strings.Trim(sp.Title, ".") == "" {
+		return sp.Name
+	}
+	return strings.ReplaceAll(sp.Title, "/", "-")
+}
+
+// savedSpace is an [OwnedSpace] with its record and its state.
 type savedSpace struct {
 	OwnedSpace
-	state format.Stream
+	record circlestate.Space
+	state  format.Stream
+}
+
+// withholds reports whether the owner of sp must not get its entry e.
+func (b *Browser) withholds(ctx context.Context, sp savedSpace, e catalog.Entry) bool {
+	return sp.Key != "" && b.isWithheld(ctx, sp.record, e)
 }
 
 // spacesKey is the key of the cached result of spacesOf.
@@ -71,9 +97,10 @@ func (b *Browser) spacesOf(ctx context.Context, reader *format.Reader, s format.
 			if !exists {
 				return v.Err()
 			}
-			for _, sp := range OwnedSpaces(account, v.Spaces()) {
-				saved = append(saved, savedSpace{sp, index.Spaces[sp.ID]})
-				size += 128 + len(sp.Title)
+			spaces := v.Spaces()
+			for _, sp := range OwnedSpaces(account, spaces) {
+				saved = append(saved, savedSpace{sp, sp.FindRecord(spaces), index.Spaces[sp.ID]})
+				size += 512 + len(sp.Title)
 			}
 			return v.Err()
 		})

@@ -13,7 +13,10 @@ import (
 	"redhen/appliance/feature/backups/backup"
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/feature/backups/lazystate"
+	"redhen/appliance/media/photometa"
 	"redhen/images/layout"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/catalog"
 )
 
 // parallelBackups is how many backups of a target a query reads at once, to hide the latency of its line.
@@ -28,6 +31,8 @@ type query struct {
 	result  *result
 	done    chan struct{}
 	endedAt time.Time // set before done is closed
+	// withheld has the results of [query.withholds], because most backups have the same files.
+	withheld sync.Map // withheldKey → bool
 
 	// Browser.mu guards these fields.
 	requestedAt time.Time
@@ -43,6 +48,28 @@ func newQuery(b *Browser, r Request, targets []backup.Target) *query {
 		result:  newResult(),
 		done:    make(chan struct{}),
 	}
+}
+
+// withheldKey identifies a version of a file in a space.
+type withheldKey struct {
+	space    ident.ShardID
+	node     catalog.NodeID
+	version  catalog.WriteID
+	isHidden bool
+}
+
+// withholds is like [Browser.withholds], but looks each file up only once.
+func (q *query) withholds(ctx context.Context, sp savedSpace, e catalog.Entry) bool {
+	if sp.Key == "" {
+		return false
+	}
+	key := withheldKey{sp.ID, e.Node, e.VersionID, photometa.IsHidden(e.DeadProps)}
+	result, isKnown := q.withheld.Load(key)
+	if !isKnown {
+		result = q.browser.withholds(ctx, sp, e)
+		q.withheld.Store(key, result)
+	}
+	return result.(bool)
 }
 
 // isOutdated reports whether the query has ended, and may now have another result.

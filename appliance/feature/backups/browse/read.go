@@ -110,12 +110,13 @@ func (r *backupReader) listIn(ctx context.Context, sp savedSpace, names []string
 		var e catalog.Entry
 		var at string
 		e, at, isFound = resolve(records, names)
+		isFound = isFound && !r.withholds(ctx, sp, e)
 		if !isFound {
 			return nil
 		}
 		r.result.addRequested(r.backup, sp.OwnedSpace, at, e)
 		if e.IsDir {
-			return r.addChildren(records, sp, at, e.Node)
+			return r.addChildren(ctx, records, sp, at, e.Node)
 		}
 		return nil
 	})
@@ -156,7 +157,7 @@ func (r withoutDigests) Get(key []byte) []byte {
 }
 
 // addChildren adds a page of the entries of a directory.
-func (r *backupReader) addChildren(records kv.Reader, sp savedSpace, at string, dir catalog.NodeID) error {
+func (r *backupReader) addChildren(ctx context.Context, records kv.Reader, sp savedSpace, at string, dir catalog.NodeID) error {
 	prefix := append([]byte{namesTable}, dir[:]...)
 	after, _ := hex.DecodeString(r.request.After) // an invalid value starts at the beginning
 	from := prefix
@@ -168,7 +169,10 @@ func (r *backupReader) addChildren(records kv.Reader, sp savedSpace, at string, 
 		if err != nil {
 			return err
 		}
-		if e.Name != "" && !r.add("1"+string(key[nameOffset:]), sp, path.Join(at, e.Name), e) {
+		if e.Name == "" || r.withholds(ctx, sp, e) {
+			continue
+		}
+		if !r.add("1"+string(key[nameOffset:]), sp, path.Join(at, e.Name), e) {
 			break
 		}
 	}
@@ -210,7 +214,7 @@ func (r *backupReader) search(ctx context.Context, sp savedSpace, showsProgress 
 			if showsProgress {
 				r.result.setShare(r.backup, share)
 			}
-			wantsMore, decodeErr = r.addMatches(sp, dirs, matches)
+			wantsMore, decodeErr = r.addMatches(ctx, sp, dirs, matches)
 			return wantsMore
 		})
 		if decodeErr != nil {
@@ -232,7 +236,7 @@ func (r *backupReader) startOfSearch(sp savedSpace) (from []byte, isOnEarlierPag
 	return rest[:nameOffset+len(name)], false
 }
 
-func (r *backupReader) addMatches(sp savedSpace, dirs directoryPaths, matches []format.Record) (wantsMore bool, _ error) {
+func (r *backupReader) addMatches(ctx context.Context, sp savedSpace, dirs directoryPaths, matches []format.Record) (wantsMore bool, _ error) {
 	for _, m := range matches {
 		order := "1" + sp.Key + "\x00" + string(m.Key) + "\x00"
 		if hex.EncodeToString([]byte(order+"\xff")) <= r.request.After {
@@ -243,7 +247,10 @@ func (r *backupReader) addMatches(sp savedSpace, dirs directoryPaths, matches []
 			return false, err
 		}
 		dir := dirs.pathOf(e.Dir)
-		if dir != "" && e.Name != "" && !r.add(order+dir, sp, path.Join(dir, e.Name), e) {
+		if dir == "" || e.Name == "" || r.withholds(ctx, sp, e) {
+			continue
+		}
+		if !r.add(order+dir, sp, path.Join(dir, e.Name), e) {
 			return false, nil
 		}
 	}

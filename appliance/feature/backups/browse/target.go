@@ -106,7 +106,7 @@ func (b *Browser) findFile(ctx context.Context, t *openTarget, user ident.Accoun
 	}
 	err = state.View(ctx, func(r kv.Reader) (err error) {
 		e, err = catalog.View{Reader: r}.Stat(item.Path)
-		if err != nil || e.IsDir {
+		if err != nil || e.IsDir || b.withholds(ctx, sp, e) {
 			return ErrNotInBackup
 		}
 		return nil

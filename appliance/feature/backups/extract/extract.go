@@ -174,7 +174,7 @@ func (b *Backup) view(ctx context.Context, shard ident.ShardID, fn func(kv.Reade
 	return b.state.View(func(r kv.Reader) error { fn(r); return nil })
 }
 
-// Files returns a read-only view of a space. It supports Stat, List, Open and being copied from.
+// Files returns a read-only view of a space. It supports Stat, StatAnyCase, List, Open and being copied from.
 func (b *Backup) Files(sp circlestate.Space) *space.FS {
 	return space.New(space.Config{Store: backupSpace{backup: b, id: sp.ID}, Account: sp.OwnerID, ReadOnly: true})
 }
@@ -209,6 +209,19 @@ func (s backupSpace) List(ctx context.Context, path, from string, limit int) ([]
 			return nil, catalog.ErrNotDirectory
 		}
 		return v.List(dir.Node, from, limit), nil
+	})
+}
+
+func (s backupSpace) LookupName(ctx context.Context, dir, name string) (*catalog.Entry, error) {
+	return readCatalog(ctx, s, func(v catalog.View) (*catalog.Entry, error) {
+		parent, err := v.Stat(dir)
+		if err != nil {
+			return nil, err
+		}
+		if e, ok := v.LookupFolded(parent.Node, name); ok {
+			return &e, nil
+		}
+		return nil, nil
 	})
 }
 

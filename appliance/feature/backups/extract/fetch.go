@@ -52,13 +52,20 @@ type FetchState struct {
 	reading *Backup // its bytes are not yet in Bytes; may be nil
 }
 
+// FetcherConfig configures a [Fetcher]. All fields are required.
+type FetcherConfig struct {
+	Backups     *backup.Service
+	Spaces      *spaceprovider.Provider
+	IsWithheld  browse.WithheldFunc
+	FormatLevel func() uint64 // of the circle
+	TempPath    string        // a file for decrypted data
+}
+
 // Fetcher copies folders from encrypted backups into the files of their owners, one at a time. It
 // replaces nothing, and repeating an interrupted fetch completes it. It is safe for concurrent use.
 type Fetcher struct {
-	backups  *backup.Service
-	spaces   *spaceprovider.Provider
+	cfg      FetcherConfig
 	cache    *lazystate.Cache
-	tempPath string
 	requests chan FetchRequest
 
 	mu     sync.Mutex
@@ -66,20 +73,18 @@ type Fetcher struct {
 	states map[ident.AccountID]FetchState
 }
 
-// NewFetcher returns a Fetcher that keeps decrypted data in a file at tempPath while it works.
-func NewFetcher(backups *backup.Service, spaces *spaceprovider.Provider, tempPath string) *Fetcher {
+// NewFetcher returns a Fetcher, which works while [Fetcher.Run] runs.
+func NewFetcher(cfg FetcherConfig) *Fetcher {
 	return &Fetcher{
-		backups:  backups,
-		spaces:   spaces,
+		cfg:      cfg,
 		cache:    &lazystate.Cache{},
-		tempPath: tempPath,
 		requests: make(chan FetchRequest, 1),
 		states:   map[ident.AccountID]FetchState{},
 	}
 }
 
 // HasBackups reports whether the circle has a place for backups.
-func (f *Fetcher) HasBackups() bool { return len(f.backups.Targets()) > 0 }
+func (f *Fetcher) HasBackups() bool { return len(f.cfg.Backups.Targets()) > 0 }
 
 // Start begins a fetch in the background, unless one is running.
 func (f *Fetcher) Start(r FetchRequest) error {
@@ -132,7 +137,7 @@ func (f *Fetcher) Run(ctx context.Context) error {
 // findSnapshot returns the newest snapshot before a time. It asks no further target, and so no
 // partner, once it has one from the last day before that time.
 func (f *Fetcher) findSnapshot(ctx context.Context, r FetchRequest) (target string, best format.Snapshot, failure error) {
-	targets, oldest := f.backups.Targets(), time.Time{}
+	targets, oldest := f.cfg.Backups.Targets(), time.Time{}
 	slices.SortStableFunc(targets, func(a, b backup.Target) int { return strings.Compare(string(b.Box), string(a.Box)) })
 	for _, t := range targets {
 		if r.Before.Sub(best.Time) < 24*time.Hour && best.IsComplete() {
@@ -167,12 +172,12 @@ func isPreferred(s, best format.Snapshot) bool {
 
 // listSnapshots returns the snapshots at a target, also those of which only the header's copy is left.
 func (f *Fetcher) listSnapshots(ctx context.Context, target string) ([]format.Snapshot, error) {
-	list, err := f.backups.Snapshots(ctx, target)
+	list, err := f.cfg.Backups.Snapshots(ctx, target)
 	isHeaderDamaged := errors.Is(err, format.ErrDamaged) || len(list) > 0 && list[len(list)-1].NewerUnreadable > 0
 	if !isHeaderDamaged {
 		return list, err
 	}
-	source, keys, closeSource, err := f.backups.OpenSource(ctx, target)
+	source, keys, closeSource, err := f.cfg.Backups.OpenSource(ctx, target)
 	if err != nil {
 		return list, err
 	}
@@ -194,7 +199,7 @@ func (f *Fetcher) fetch(ctx context.Context, r FetchRequest) error {
 	}
 	return f.withBackup(ctx, r, target, snapshot, func(b *Backup) error {
 		from, found, err := b.locate(ctx, r)
-		if _, isRefusal := errors.AsType[*i18n.Error](err); isRefusal && !errors.Is(err, format.ErrSourceGone) && b.mayHide(found.space) {
+		if _, isRefusal := errors.AsType[*i18n.Error](err); isRefusal && !errors.Is(err, format.ErrSourceGone) && b.mayHide(found.space.ID) {
 			return i18n.NewError("fetch.list-damaged.not-found")
 		}
 		if err != nil {
@@ -207,15 +212,15 @@ func (f *Fetcher) fetch(ctx context.Context, r FetchRequest) error {
 // withBackup calls fn with a snapshot of a target. The other targets supply what that one has lost.
 func (f *Fetcher) withBackup(ctx context.Context, r FetchRequest, target string, snapshot format.Snapshot, fn func(*Backup) error) error {
 	f.update(r.User, func(s *FetchState) { s.BackupTime = snapshot.Time })
-	source, keys, closeSource, err := f.backups.OpenSource(ctx, target)
+	source, keys, closeSource, err := f.cfg.Backups.OpenSource(ctx, target)
 	if err != nil {
 		return err
 	}
 	defer closeSource()
-	source, closeMirrors := f.backups.WithMirrors(ctx, target, source)
+	source, closeMirrors := f.cfg.Backups.WithMirrors(ctx, target, source)
 	defer closeMirrors()
 	snapshot.Keys = slices.Concat(snapshot.Keys, keys) // a replaced object may have a later key
-	b, err := Open(ctx, source, snapshot, f.tempPath)
+	b, err := Open(ctx, source, snapshot, f.cfg.TempPath)
 	if err != nil {
 		return err
 	}
@@ -238,9 +243,9 @@ func (f *Fetcher) withBackup(ctx context.Context, r FetchRequest, target string,
 func (f *Fetcher) copyBack(ctx context.Context, r FetchRequest, b *Backup, from *space.FS, found located) error {
 	var before backupapi.BackupFetch
 	f.update(r.User, func(s *FetchState) { before = s.BackupFetch })
-	wasWhole := b.damageOf(found.space) == nil
+	wasWhole := b.damageOf(found.space.ID) == nil
 	err := f.copyOnce(ctx, r, b, from, found)
-	if !wasWhole || b.damageOf(found.space) == nil {
+	if !wasWhole || b.damageOf(found.space.ID) == nil {
 		return err
 	}
 	f.update(r.User, func(s *FetchState) { s.BackupFetch = before })
@@ -248,22 +253,30 @@ func (f *Fetcher) copyBack(ctx context.Context, r FetchRequest, b *Backup, from 
 }
 
 func (f *Fetcher) copyOnce(ctx context.Context, r FetchRequest, b *Backup, from *space.FS, found located) error {
-	to, err := f.spaces.PersonalSpace(r.User, r.User, false)
-	if err != nil {
-		return err
-	}
-	// The time of day keeps two backups of one day apart.
-	date := b.Snapshot.Time.In(r.Before.Location()).Format("2006-01-02 15.04")
-	dir, err := to.EnsureFolder(ctx, "/"+r.Translator.Translate("fetch.folder", "time", date))
-	if err == nil {
-		dir, err = to.EnsureFolder(ctx, space.SanitizePath(path.Join(dir, found.spaceTitle, path.Dir(found.Path))))
-	}
+	to, err := f.cfg.Spaces.PersonalSpace(r.User, r.User, false)
 	if err != nil {
 		return err
 	}
 	copies, copyCtx := errgroup.WithContext(ctx)
 	copies.SetLimit(parallelFetches)
-	c := fetchCopier{from, to, copies, func(change func(*FetchState)) { f.update(r.User, change) }}
+	c := fetchCopier{
+		cfg:    &f.cfg,
+		from:   from,
+		to:     to,
+		source: found.space,
+		record: found.space.FindRecord(b.Spaces),
+		copies: copies,
+		update: func(change func(*FetchState)) { f.update(r.User, change) },
+	}
+	if c.withholds(ctx, found.Info) {
+		return browse.ErrNotInBackup
+	}
+	// The time of day keeps two backups of one day apart.
+	date := b.Snapshot.Time.In(r.Before.Location()).Format("2006-01-02 15.04")
+	dir, err := c.createFolders(ctx, "/"+r.Translator.Translate("fetch.folder", "time", date), path.Dir(found.Path))
+	if err != nil {
+		return err
+	}
 	c.update(func(s *FetchState) {
 		s.Folder = commonFolder(s.Folder, path.Join(dir, map[bool]string{true: found.Name}[found.IsDir]))
 	})
@@ -271,7 +284,7 @@ func (f *Fetcher) copyOnce(ctx context.Context, r FetchRequest, b *Backup, from 
 	if err = cmp.Or(copies.Wait(), err); err != nil {
 		return err
 	}
-	return c.reportListDamage(b.damageOf(found.space), found.Info)
+	return c.reportListDamage(b.damageOf(found.space.ID), found.Info)
 }
 
 // mayHide reports whether damage to a list can be the reason why something is not found in a space.
@@ -301,8 +314,7 @@ func (c fetchCopier) reportListDamage(damage *rebuild.ListDamage, src space.Info
 // located is a file or folder in a backup.
 type located struct {
 	space.Info
-	space      ident.ShardID
-	spaceTitle string // empty in the user's own files
+	space browse.OwnedSpace
 }
 
 // locate finds what a user has typed, whatever its case. If there is no such thing, the error lists
@@ -313,7 +325,7 @@ func (b *Backup) locate(ctx context.Context, r FetchRequest) (files *space.FS, a
 		return nil, at, i18n.NewError("fetch.no-account")
 	}
 	files, at.Info = b.Files(circlestate.Space{ID: b.Accounts[i].PersonalSpace}), space.Info{Path: "/", IsDir: true}
-	at.space = b.Accounts[i].PersonalSpace
+	at.space.ID = b.Accounts[i].PersonalSpace
 	for depth, typed := range strings.FieldsFunc(r.Path, func(r rune) bool { return r == '/' || r == '\\' }) {
 		list, err := files.List(ctx, at.Path)
 		if err != nil {
@@ -328,8 +340,8 @@ func (b *Backup) locate(ctx context.Context, r FetchRequest) (files *space.FS, a
 		}
 		n := slices.IndexFunc(list, func(e space.Info) bool { return collation.FoldTyped(e.Name) == collation.FoldTyped(typed) })
 		if sp, ok := spaces[n]; ok {
-			files, at.spaceTitle = b.Files(circlestate.Space{ID: sp.ID}), list[n].Name
-			at.space = sp.ID
+			files = b.Files(circlestate.Space{ID: sp.ID})
+			at.space = sp
 		} else if n >= 0 {
 			at.Info = list[n]
 		} else {
@@ -351,51 +363,4 @@ func notInBackup(tr *i18n.Translator, typed string, beside []space.Info) error {
 	}
 	shown := min(len(names), 30)
 	return i18n.NewError("fetch.not-found.beside", "name", collation.DisplayName(typed), "folders", tr.FormatFileNames(names[:shown], len(names)-shown))
-}
-
-// fetchCopier copies a tree, and continues past what the backup has lost.
-type fetchCopier struct {
-	from, to *space.FS
-	copies   *errgroup.Group
-	update   func(func(*FetchState))
-}
-
-func (c fetchCopier) copy(ctx context.Context, src space.Info, dst string) error {
-	if !src.IsDir {
-		c.copies.Go(func() error { return c.copyFile(ctx, src.Path, dst) })
-		return ctx.Err()
-	}
-	dst, err := c.to.EnsureFolder(ctx, dst)
-	if err != nil {
-		return err
-	}
-	list, err := c.from.List(ctx, src.Path)
-	for _, e := range list {
-		if err == nil {
-			err = c.copy(ctx, e, space.Join(dst, e.Name))
-		}
-	}
-	return err
-}
-
-func (c fetchCopier) copyFile(ctx context.Context, src, dst string) error {
-	_, err := c.to.CopyFrom(ctx, c.from, src, dst, space.CopyOptions{})
-	switch {
-	case err == nil || errors.Is(err, space.ErrExists):
-		c.update(func(s *FetchState) { s.Files++ })
-	case format.IsLost(err):
-		c.addMissing(src)
-	default:
-		return err
-	}
-	return nil
-}
-
-func (c fetchCopier) addMissing(src string) {
-	c.update(func(s *FetchState) {
-		s.MissingCount++
-		if len(s.Missing) < maxFetchMissing {
-			s.Missing = append(s.Missing, src)
-		}
-	})
 }

@@ -17,7 +17,7 @@ import (
 // findSnapshotByID returns the snapshot that r.Backup names.
 func (f *Fetcher) findSnapshotByID(ctx context.Context, r FetchRequest) (target string, _ format.Snapshot, _ error) {
 	target = browse.TargetOf(r.Backup)
-	if _, err := f.backups.Find(target); err != nil {
+	if _, err := f.cfg.Backups.Find(target); err != nil {
 		return "", format.Snapshot{}, browse.ErrNotInBackup
 	}
 	list, err := f.listSnapshots(ctx, target)
@@ -87,7 +87,7 @@ func (b *Backup) locateItem(ctx context.Context, user ident.AccountID, item back
 	if errors.Is(err, space.ErrNotFound) {
 		err = browse.ErrNotInBackup
 	}
-	return files, located{info, owned[i].ID, owned[i].Title}, err
+	return files, located{info, owned[i]}, err
 }
 
 // commonFolder returns the deepest folder that contains two others. a may be empty.

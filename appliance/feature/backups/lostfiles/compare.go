@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"redhen/appliance/files/audience"
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
 	"redhen/provision/wire"
@@ -32,6 +33,8 @@ type comparison struct {
 	unreadable []string // the paths whose contents the backup lacks
 	// onPresent, unless nil, is called for each lost file or object that is already back.
 	onPresent func()
+	// mayHaveLostChange reports whether a lost write may have changed a node. It is set by changes.
+	mayHaveLostChange func(catalog.NodeID) bool
 }
 
 // trustsWrites reports whether the live state has the effect of every write that it calls committed.
@@ -62,6 +65,8 @@ type change struct {
 	// replaces is the ETag of the live file if that is an earlier version of the entry.
 	replaces string
 	object   *catalog.Object
+	// leavesOutOfPhotos marks a live directory that a lost write had left out of Photos.
+	leavesOutOfPhotos bool
 }
 
 func (c change) size() int64 {
@@ -118,8 +123,10 @@ func (c comparison) findLostWrites() lostWrites {
 }
 
 // changes yields what the live state lacks, and each directory before its entries. It leaves out
-// deletions, moves and changes of properties, which cost no data.
+// deletions, moves and changes of properties, which cost no data. It makes an exception for leaving a
+// directory out of Photos, because a partner would otherwise get the photos that return to it.
 func (c comparison) changes(w lostWrites) iter.Seq[change] {
+	c.mayHaveLostChange = func(n catalog.NodeID) bool { return w.hasForgotten || slices.Contains(w.nodes, n) }
 	return func(yield func(change) bool) {
 		if w.isEmpty() {
 			return
@@ -171,13 +178,20 @@ func (c comparison) visitNodes(nodes []catalog.NodeID, yield func(change) bool) 
 	return isWanted
 }
 
-// destinationOf returns the path of an entry in the live state. An entry follows a later move.
+// destinationOf returns where an entry belongs, given where its saved directory does. An entry follows a
+// move that only the live state has. If its own move or that of a directory above it is lost, it does not
+// follow the live node, because the user may have taken that out of a shared folder.
 func (c comparison) destinationOf(e catalog.Entry, parent string) string {
-	if _, isLive := c.nodeState(e.Node); isLive {
-		at, _ := c.live.Path(e.Node)
-		return at
+	_, isLive := c.nodeState(e.Node)
+	hasLostMove := c.trustsWrites() && !e.LocationVersion.IsZero() && !c.live.IsCommitted(e.LocationVersion)
+	if !isLive || hasLostMove {
+		return path.Join(parent, e.Name)
 	}
-	return path.Join(parent, e.Name)
+	if current, _ := c.live.EntryByNodeID(e.Node); current.Dir == e.Dir {
+		return path.Join(parent, current.Name)
+	}
+	at, _ := c.live.Path(e.Node)
+	return at
 }
 
 // isLost reports whether the live state has never had the version of an entry.
@@ -192,16 +206,30 @@ func (c comparison) isLost(e catalog.Entry) bool {
 	return !isKnown
 }
 
-// visit yields the change for an entry, if it needs one. A directory that is not live is always yielded,
-// so that it gets its properties back if a file needs it.
+// visit yields the change for an entry, if it needs one.
 func (c comparison) visit(e catalog.Entry, parent string, yield func(change) bool) bool {
 	dest := c.destinationOf(e, parent)
 	if e.IsDir {
-		_, isLive := c.nodeState(e.Node)
-		return isLive || yield(change{entry: e, path: dest})
+		ch, isNeeded := c.changeOfDir(e, dest)
+		return !isNeeded || yield(ch)
 	}
 	ch, isNeeded := c.changeOfFile(e, dest)
 	return !isNeeded || yield(ch)
+}
+
+// changeOfDir returns a change for every directory that is not at dest, so that it gets its properties
+// back if a file needs it.
+func (c comparison) changeOfDir(e catalog.Entry, dest string) (_ change, isNeeded bool) {
+	_, isLive := c.nodeState(e.Node)
+	if at, _ := c.live.Path(e.Node); !isLive || at != dest {
+		return change{entry: e, path: dest}, true
+	}
+	leftOut := e.DeadProps[audience.NotInPhotosProp]
+	if leftOut == nil || !c.mayHaveLostChange(e.Node) {
+		return change{}, false
+	}
+	e.DeadProps = map[string][]byte{audience.NotInPhotosProp: leftOut}
+	return change{entry: e, path: dest, leavesOutOfPhotos: true}, true
 }
 
 func (c comparison) changeOfFile(e catalog.Entry, dest string) (_ change, isNeeded bool) {

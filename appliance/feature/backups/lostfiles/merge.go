@@ -203,7 +203,8 @@ func (g *merger) filesAs(author ident.AccountID) *space.FS {
 	return space.New(g.cfg.Spaces.FullAccessConfig(sp, cmp.Or(author, sp.OwnerID)))
 }
 
-// prepare creates the directory for a file and corrects its path, or creates a directory that is lost.
+// prepare creates the directory for a file and corrects its path, or creates a directory that is lost,
+// or leaves one out of Photos again.
 func (g *merger) prepare(ctx context.Context, ch *change, isLost bool) (err error) {
 	switch {
 	case ch.object != nil:
@@ -214,7 +215,7 @@ func (g *merger) prepare(ctx context.Context, ch *change, isLost bool) (err erro
 		return cmp.Or(err, ctx.Err())
 	}
 	g.absentDirs[ch.path] = &absentDir{props: ch.entry.DeadProps}
-	if isLost {
+	if isLost || ch.leavesOutOfPhotos {
 		_, err = g.ensureDir(ctx, ch.path)
 	}
 	return err
