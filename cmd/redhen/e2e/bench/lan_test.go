@@ -54,13 +54,17 @@ func (s baselineServer) compareLatency(t *testing.T, wantText string, request fu
 
 // TestLists_FolderListingLatency measures listing a folder of 1,000 files over the LAN.
 func TestLists_FolderListingLatency(t *testing.T) {
-	requireTools(t)
+	requireTools(t, "rclone")
+	const files = 1000
 	c := newCircle(t, t.TempDir())
 	d, p := c.addUser(t, c.boxes[0], "mia").clientFor(c.boxes[0]), newBaselineServer(t, c.houses[0])
-	d.putMany(t, "notes", 1000, 1000, d.putFile)
+	d.putMany(t, "notes", files, 1000, d.putFile)
 	time.Sleep(4 * time.Second) // let the box flush the new files to its on-disk database before measuring
 	latency, baseline := p.compareLatency(t, "note 99.dat", func(w io.Writer) error { return d.davRequestNoBody("PROPFIND", "notes", w) })
 	printMeasurement("list_by_program", milliseconds(latency), "ms", milliseconds(baseline))
+	rclone := newRcloneServer(t, c.houses[0], d.testUser, files)
+	latency, baseline = d.listingLatency(t, files), rclone.listingLatency(t, files)
+	printMeasurement("list_beside_rclone", milliseconds(latency), "ms", milliseconds(baseline))
 	browser := d.newWebSession(t)
 	latency, baseline = p.compareLatency(t, "note 99.dat", func(w io.Writer) error { return httpGet(browser, d.folderPageURL("notes"), w) })
 	printMeasurement("list_by_page", milliseconds(latency), "ms", milliseconds(baseline))
