@@ -71,7 +71,9 @@ type osFile struct{ *os.File }
 
 // OpenFile opens a file. A file that it creates is accessible only to its owner (mode 0600).
 func (OS) OpenFile(name string, flag int) (File, error) {
-	f, err := os.OpenFile(name, flag, 0o600)
+	// O_NONBLOCK has no effect on a regular file. It saves the four system calls with which package os
+	// would set and clear that flag.
+	f, err := os.OpenFile(name, flag|syscall.O_NONBLOCK, 0o600)
 	if err != nil {
 		return nil, err
 	}
