@@ -156,7 +156,7 @@ func (s *Store) Put(b []byte) (Hash, error) { return s.WithGate(admitAll).Put(b)
 // [ErrInvalidContent] if b does not match h.
 func (s *Store) PutWithHash(h Hash, b []byte) error { return s.WithGate(admitAll).PutWithHash(h, b) }
 
-func (s *Store) put(h Hash, b []byte, gate WriteGate) error {
+func (s *Store) put(h Hash, b []byte, label crcLabel, gate WriteGate) error {
 	if len(b) == 0 || len(b) > MaxSize {
 		return fmt.Errorf("%w: %d bytes", ErrInvalidContent, len(b))
 	}
@@ -168,20 +168,20 @@ func (s *Store) put(h Hash, b []byte, gate WriteGate) error {
 		return err
 	}
 	f := s.prefixDirOf(h)
-	if _, err := s.readVerified(h); err == nil {
+	if s.hasIntactCopy(h, b) {
 		return s.syncPrefixDir(f)
 	}
 	done, err := gate(h, int64(len(b)))
 	if err != nil {
 		return err
 	}
-	err = s.writeChunk(f, h, b)
+	err = s.writeChunk(f, h, b, label)
 	done(err == nil)
 	return err
 }
 
 // writeChunk writes a chunk that the store does not have, or has only as a corrupt file.
-func (s *Store) writeChunk(f *prefixDir, h Hash, b []byte) error {
+func (s *Store) writeChunk(f *prefixDir, h Hash, b []byte, label crcLabel) error {
 	done, err := s.reserveSpace(int64(len(b)))
 	if err != nil {
 		return err
@@ -190,7 +190,7 @@ func (s *Store) writeChunk(f *prefixDir, h Hash, b []byte) error {
 	if err := f.ensureExists(s.cfg.FS); err != nil {
 		return wrapDiskFull(err)
 	}
-	temp, err := s.writeTemp(f, b)
+	temp, err := s.writeTemp(f, b, label)
 	if err != nil {
 		return wrapDiskFull(err)
 	}
@@ -250,9 +250,9 @@ func (s *Store) reserveSpace(n int64) (done func(), err error) {
 	return s.reservationMu.Unlock, nil
 }
 
-// writeTemp writes b to a temporary file and syncs it. The file is in the chunk's final directory,
-// so that one directory sync makes the rename durable. No file remains after an error.
-func (s *Store) writeTemp(f *prefixDir, b []byte) (name string, err error) {
+// writeTemp writes b and its label to a temporary file and syncs it. The file is in the chunk's
+// final directory, so that one directory sync makes the rename durable. No file remains after an error.
+func (s *Store) writeTemp(f *prefixDir, b []byte, label crcLabel) (name string, err error) {
 	name = path.Join(f.path, strconv.FormatUint(s.tempFileSeq.Add(1), 10)+statedir.SuffixNew)
 	file, err := s.cfg.FS.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL)
 	if err != nil {
@@ -266,6 +266,7 @@ func (s *Store) writeTemp(f *prefixDir, b []byte) (name string, err error) {
 	if _, err = file.WriteAt(b, 0); err != nil {
 		return "", err
 	}
+	s.setCRCLabel(file, label)
 	// mutant: skip the fsync of a chunk
 	return name, file.Sync()
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"hash/crc32"
-	"os"
 
 	"redhen/raftnode/storage/vfs"
 )
@@ -59,20 +58,5 @@ func (c crcLabel) matchesFile(f vfs.File) bool {
 func (s *Store) setCRCLabel(f vfs.File, st crcLabel) {
 	if l, ok := f.(vfs.LabeledFile); ok && st != nil && s.SpaceDeficit(crcLabelDiskBytes) == 0 {
 		_ = l.SetLabel(st) // without the CRC, reads verify the slower SHA-256 hash instead
-	}
-}
-
-// labelNewChunk stores the CRC of a newly written large chunk in the metadata of its file.
-func (s *Store) labelNewChunk(h Hash, c contentCRC) {
-	if !c.isLargeChunk {
-		return
-	}
-	f, err := s.cfg.FS.OpenFile(s.prefixDirOf(h).chunkPath(h), os.O_RDONLY)
-	if err != nil {
-		return
-	}
-	defer f.Close()
-	if st := c.label(h); !st.matchesFile(f) {
-		s.setCRCLabel(f, st)
 	}
 }

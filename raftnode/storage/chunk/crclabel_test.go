@@ -67,6 +67,29 @@ func TestCRCLabel_TrustedByGetButNotByVerify(t *testing.T) {
 	})
 }
 
+// TestPut_RepairsCorruptChunkWithMatchingLabel checks that Put does not rely on the CRC when it finds
+// an existing file.
+func TestPut_RepairsCorruptChunkWithMatchingLabel(t *testing.T) {
+	runOnEachDisk(t, func(t *testing.T, s *Store, b []byte) {
+		h := mustPut(t, s, b)
+		corrupt := append([]byte("x"), b[1:]...)
+		withChunkFile(t, s, h, func(f vfs.File) {
+			f.WriteAt(corrupt, 0)
+			s.setCRCLabel(f, computeContentCRC(corrupt).label(h))
+		})
+		if s.hasIntactCopy(h, b) {
+			t.Error("the corrupt file counts as intact")
+		}
+		mustPut(t, s, b)
+		if got, err := s.Get(h); err != nil || !bytes.Equal(got, b) || !hasCRCLabel(t, s, b) {
+			t.Errorf("the chunk or its label was not repaired: %v", err)
+		}
+		if !s.hasIntactCopy(h, corrupt) {
+			t.Error("corrupt data in memory would replace the intact file")
+		}
+	})
+}
+
 func TestGet_DetectsCorruptionOfLabeledChunk(t *testing.T) {
 	runOnEachDisk(t, func(t *testing.T, s *Store, b []byte) {
 		other := append([]byte("x"), b...)

@@ -30,10 +30,9 @@ func (w GatedWriter) Put(b []byte) (Hash, error) {
 		}
 		return w.gate(h, n)
 	}
-	if err := w.store.put(h, b, trackAndAdmit); err != nil {
+	if err := w.store.put(h, b, c.label(h), trackAndAdmit); err != nil {
 		return Hash{}, fmt.Errorf("put chunk: %w", err)
 	}
-	w.store.labelNewChunk(h, c)
 	return h, nil
 }
 
@@ -44,9 +43,8 @@ func (w GatedWriter) PutWithHash(h Hash, b []byte) error {
 	if Sum(b) != h {
 		return fmt.Errorf("put chunk %v: %w", h, ErrInvalidContent)
 	}
-	if err := w.store.put(h, b, w.gate); err != nil {
+	if err := w.store.put(h, b, c.label(h), w.gate); err != nil {
 		return fmt.Errorf("put chunk %v: %w", h, err)
 	}
-	w.store.labelNewChunk(h, c)
 	return nil
 }

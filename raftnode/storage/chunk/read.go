@@ -1,6 +1,7 @@
 package chunk
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -57,6 +58,18 @@ const (
 )
 
 func (s *Store) readVerified(h Hash) ([]byte, error) { return s.readChunk(h, verifyByHash) }
+
+// hasIntactCopy reports whether the store has an intact file for the chunk h, whose content is b.
+// Comparing the bytes is much faster than hashing them again. If they differ, the hash decides,
+// so that a bit that has flipped in b does not replace a good file.
+func (s *Store) hasIntactCopy(h Hash, b []byte) bool {
+	stored, err := s.readChunk(h, verifyByCRC)
+	if err != nil {
+		return false
+	}
+	defer s.RecycleBuffer(stored)
+	return bytes.Equal(stored, b) || Sum(stored) == h
+}
 
 // readChunk reads a chunk and verifies it as mode specifies. If the hash shows that the chunk is
 // intact, a missing or wrong CRC in the file's metadata is rewritten.
