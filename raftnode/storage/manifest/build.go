@@ -67,6 +67,10 @@ func readFirstBytes(r io.Reader) (head []byte, complete bool, err error) {
 	return head, false, nil
 }
 
+// bufferPool holds the chunk buffers of finished builds. Without it, the upload of a photo would
+// allocate its whole size, and the garbage collector would run after every few photos.
+var bufferPool = sync.Pool{New: func() any { return new([chunk.MaxSize]byte) }}
+
 // builder holds the state of one Build call for a file that is too large for readFirstBytes.
 type builder struct {
 	putChunk         func(context.Context, []byte) (chunk.Hash, error)
@@ -82,6 +86,7 @@ type builder struct {
 // build stores all data from r. It also stores hash lists if the file has more than MaxHashesInContent
 // chunks. size is the number of bytes whose hashes the builder already has.
 func (b *builder) build(ctx context.Context, r io.Reader, size int64) (Content, error) {
+	defer b.releaseBuffers()
 	for {
 		n, atEOF, err := b.storeChunksOfOneHashList(ctx, r)
 		if err != nil {
@@ -137,13 +142,21 @@ func (b *builder) storeChunksOfOneHashList(ctx context.Context, r io.Reader) (si
 func (b *builder) acquireBuffer(ctx context.Context) ([]byte, error) {
 	if len(b.freeBuffers) == 0 && b.allocatedBuffers < MaxChunksInFlight {
 		b.allocatedBuffers++
-		return make([]byte, chunk.MaxSize), ctx.Err()
+		return bufferPool.Get().(*[chunk.MaxSize]byte)[:], ctx.Err()
 	}
 	select {
 	case buf := <-b.freeBuffers:
 		return buf[:chunk.MaxSize], ctx.Err()
 	case <-ctx.Done():
 		return nil, ctx.Err()
+	}
+}
+
+// releaseBuffers passes the free buffers on to later builds.
+func (b *builder) releaseBuffers() {
+	for len(b.freeBuffers) > 0 {
+		buf := <-b.freeBuffers
+		bufferPool.Put((*[chunk.MaxSize]byte)(buf[:chunk.MaxSize]))
 	}
 }
 

@@ -25,10 +25,17 @@ type readerFunc func([]byte) (int, error)
 
 func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
 
-// newZeroReader returns a cheap reader of n zero bytes. The reader does not write to the buffer
-// that it is given, so the buffer must already be zeroed.
+// newZeroReader returns a cheap reader of n zero bytes. The reader clears each buffer only the
+// first time that it gets it, so nothing else may write to the buffers.
 func newZeroReader(n int64) io.Reader {
-	return io.LimitReader(readerFunc(func(p []byte) (int, error) { return len(p), nil }), n)
+	clearedBytes := map[*byte]int{}
+	return io.LimitReader(readerFunc(func(p []byte) (int, error) {
+		if clearedBytes[&p[0]] < len(p) {
+			clear(p)
+			clearedBytes[&p[0]] = len(p)
+		}
+		return len(p), nil
+	}), n)
 }
 
 // testFileSizes lists file sizes in bytes around the limits at which the form of a Content changes.
@@ -138,6 +145,29 @@ func TestBuild_StopsAtFirstError(t *testing.T) {
 	}
 	if m.activePuts != 0 {
 		t.Errorf("%d puts outlive Build", m.activePuts)
+	}
+}
+
+// TestBuild_ReusesBuffersOfEarlierBuilds allows many new buffers, because the pool may drop some,
+// and does so on purpose under the race detector.
+func TestBuild_ReusesBuffersOfEarlierBuilds(t *testing.T) {
+	const builds = 100
+	buffers := map[*byte]bool{}
+	for i := range builds {
+		want := bytes.Repeat([]byte{byte(i)}, chunk.MaxSize/2-i)
+		_, err := Build(t.Context(), bytes.NewReader(want), func(_ context.Context, b []byte) (chunk.Hash, error) {
+			if !bytes.Equal(b, want) {
+				t.Errorf("build %d: the chunk differs from the file", i)
+			}
+			buffers[&b[0]] = true
+			return chunk.Hash{}, nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if len(buffers) > builds*3/4 {
+		t.Errorf("%d builds used %d buffers", builds, len(buffers))
 	}
 }
 
