@@ -234,7 +234,7 @@ func contextWithRemoteAddr(ctx context.Context, c net.Conn) context.Context {
 	if _, isSocket := c.LocalAddr().(*net.UnixAddr); isSocket {
 		return ctx
 	}
-	stall.LimitUnsentBytes(c)
+	ctx = stall.ConnContext(ctx, c)
 	from, _ := netip.ParseAddrPort(c.RemoteAddr().String()) // an unknown address is not at home
 	return account.WithSourceAddr(ctx, from.Addr().Unmap())
 }

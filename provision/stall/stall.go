@@ -9,12 +9,10 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 )
 
@@ -32,14 +30,14 @@ type watchdog struct {
 	setDeadlines []func(time.Time) error // their errors only mean that deadlines are unsupported
 }
 
-func (d *watchdog) watch() *time.Timer {
-	return time.AfterFunc(d.timeout, func() {
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		for _, set := range d.setDeadlines {
-			set(time.Unix(1, 0))
-		}
-	})
+func (d *watchdog) watch() *time.Timer { return time.AfterFunc(d.timeout, d.interrupt) }
+
+func (d *watchdog) interrupt() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, set := range d.setDeadlines {
+		set(time.Unix(1, 0))
+	}
 }
 
 // disarm must be called before a handler returns, because its ResponseWriter is invalid afterwards.
@@ -68,6 +66,7 @@ func (d *watchdog) write(w io.Writer, b []byte) (sent int, err error) {
 // Handler ends the requests to next whose body or response stalls. The read or write then fails
 // with [os.ErrDeadlineExceeded]. An HTTP/2 server must also set WriteByteTimeout.
 func Handler(next http.Handler) http.Handler {
+	bulkSlots := make(chan struct{}, maxBulkTransfers)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		timeout := Timeout
 		if strings.HasPrefix(r.Header.Get("Content-Type"), "multipart/form-data") {
@@ -79,12 +78,15 @@ func Handler(next http.Handler) http.Handler {
 		}
 		// A write also reads, because net/http first discards the rest of the body.
 		out := &writer{ResponseWriter: w, watchdog: newWatchdog(Timeout, controller.SetWriteDeadline, controller.SetReadDeadline)}
-		defer out.disarm()
+		if s, ok := r.Context().Value(socketKey{}).(socket); ok && r.ProtoMajor == 1 {
+			out.startBulk = func() *bulkTransfer { return startBulkTransfer(s, bulkSlots, out.interrupt) }
+		}
+		defer out.finish()
 		defer body.Stop()
 		if next.ServeHTTP(out, &watched); out.isHijacked || r.ProtoMajor != 1 {
 			return
 		}
-		controller.SetWriteDeadline(time.Now().Add(Timeout)) // net/http still has to flush and to discard
+		controller.SetWriteDeadline(time.Now().Add(out.finalFlushTimeout())) // net/http still has to flush and to discard
 		if r.Body != http.NoBody && !body.hasEnded.Load() {
 			controller.SetReadDeadline(time.Now().Add(Timeout / 2))
 		}
@@ -121,10 +123,41 @@ type writer struct {
 	http.ResponseWriter
 	*watchdog
 	isHijacked bool
+	sentBytes  int64                // counted until a bulk transfer starts
+	startBulk  func() *bulkTransfer // nil if the connection does not support bulk transfers
+	bulk       *bulkTransfer        // nil until one has started
 }
 
 func (w *writer) Unwrap() http.ResponseWriter { return w.ResponseWriter }
-func (w *writer) Write(b []byte) (int, error) { return w.write(w.ResponseWriter, b) }
+
+func (w *writer) Write(b []byte) (int, error) {
+	isLarge := len(b) > maxWriteBytes && w.sentBytes >= bulkThresholdBytes
+	if isLarge && w.bulk == nil && w.startBulk != nil {
+		w.bulk = w.startBulk()
+	}
+	if w.bulk != nil {
+		return w.bulk.write(w.ResponseWriter, b)
+	}
+	w.sentBytes += int64(len(b))
+	return w.write(w.ResponseWriter, b)
+}
+
+// finalFlushTimeout returns how long net/http may take to send the last bytes of the response. They
+// wait behind everything that the kernel has queued.
+func (w *writer) finalFlushTimeout() time.Duration {
+	if w.bulk != nil {
+		return Timeout * bulkUnsentBytes / maxWriteBytes
+	}
+	return Timeout
+}
+
+// finish must be called before the handler returns.
+func (w *writer) finish() {
+	w.disarm()
+	if w.bulk != nil {
+		w.bulk.finish()
+	}
+}
 
 // WriteHeader closes the connection after status 503. Clients that a full box has refused would
 // otherwise use up its connections.
@@ -136,8 +169,12 @@ func (w *writer) WriteHeader(status int) {
 }
 
 func (w *writer) FlushError() error {
+	flush := http.NewResponseController(w.ResponseWriter).Flush
+	if w.bulk != nil {
+		return w.bulk.flush(flush)
+	}
 	defer w.watch().Stop()
-	return http.NewResponseController(w.ResponseWriter).Flush()
+	return flush()
 }
 
 func (w *writer) Hijack() (net.Conn, *bufio.ReadWriter, error) {
@@ -157,15 +194,3 @@ type conn struct {
 }
 
 func (c conn) Write(b []byte) (int, error) { return c.watchdog.write(c.Conn, b) }
-
-// LimitUnsentBytes keeps the kernel from queueing megabytes for a TCP connection. Writes to a slow
-// reader would block for minutes while that queue drains, and would look stalled. The function does
-// nothing for other connections.
-func LimitUnsentBytes(c net.Conn) {
-	option := map[string]int{"linux": 0x19, "darwin": 0x201}[runtime.GOOS] // TCP_NOTSENT_LOWAT
-	if socket, ok := c.(syscall.Conn); ok && option != 0 {
-		if raw, err := socket.SyscallConn(); err == nil {
-			raw.Control(func(fd uintptr) { syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, option, maxWriteBytes) })
-		}
-	}
-}

@@ -63,16 +63,20 @@ func TestCopyTo_CopiesNothingAndPrefetchesOnlySlowChunks(t *testing.T) {
 				time.Sleep(loadTime)
 				return data, nil
 			}, func([]byte) { inUse.Add(-1) })
-			var offset, buffers int64
+			var offset, buffers, writes int64
 			_, err := r.CopyTo(writerFunc(func(b []byte) (int, error) {
 				if synctest.Wait(); &b[0] != &data[offset%chunk.MaxSize] {
 					t.Errorf("the bytes at %d were copied", offset)
 				}
 				offset, buffers = offset+int64(len(b)), max(buffers, inUse.Load())
+				writes++
 				return len(b), nil
 			}), r.Size())
 			if r.Close(); err != nil || buffers != wantBuffers || loads.Load() != chunks || inUse.Load() != 0 {
 				t.Errorf("chunks take %v: %d buffers, %d loads, %d not released, %v", loadTime, buffers, loads.Load(), inUse.Load(), err)
+			}
+			if writes != chunks+1 {
+				t.Errorf("chunks take %v: %d writes, want two for the first chunk and one for each other", loadTime, writes)
 			}
 		})
 	}

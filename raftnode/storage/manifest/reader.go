@@ -118,7 +118,10 @@ func (r *Reader) CopyTo(w io.Writer, n int64) (written int64, err error) {
 	}
 	for err == nil && written < n && r.offset < r.content.Size {
 		err = r.withChunk(r.offset, !r.loadsAreFast.Load(), func(b []byte) error {
-			m, err := w.Write(b[:min(int64(len(b)), n-written, chunk.MaxSize/4)]) // the second part starts the first prefetch
+			if written == 0 {
+				b = b[:min(len(b), chunk.MaxSize/4)] // the second part starts the first prefetch
+			}
+			m, err := w.Write(b[:min(int64(len(b)), n-written)])
 			r.offset, written = r.offset+int64(m), written+int64(m)
 			return err
 		})
