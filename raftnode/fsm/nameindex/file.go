@@ -11,6 +11,7 @@ import (
 	"slices"
 	"sort"
 	"strings"
+	"sync"
 
 	"redhen/provision/text/collation"
 	"redhen/raftnode/fsm/catalog"
@@ -56,8 +57,13 @@ type indexReader struct {
 	searchErr            error  // the error that stopped matchingKeys early
 }
 
-// openIndex reads and verifies the table of an index file.
-func openIndex(raw *os.File) (*indexReader, error) {
+// tableBuffers holds buffers for the table, which takes 2 MB for a million names. Allocating them
+// for each search would cost more than reading the table.
+var tableBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// openIndex reads and verifies the table of an index file. The reader keeps the table in buf, which
+// grows if necessary.
+func openIndex(raw *os.File, buf *[]byte) (*indexReader, error) {
 	info, err := raw.Stat()
 	if err != nil {
 		return nil, err
@@ -71,7 +77,8 @@ func openIndex(raw *os.File) (*indexReader, error) {
 	if size > min(at, maxTableSize) {
 		return nil, errCorruptIndex
 	}
-	table := make([]byte, size)
+	table := slices.Grow((*buf)[:0], int(size))[:size]
+	*buf = table
 	if _, err := raw.ReadAt(table, at-size); err != nil {
 		return nil, err
 	}
@@ -137,7 +144,7 @@ func (r *indexReader) scanPage(page []byte, query collation.Query, yield func(ca
 func linesContaining(lines, substr []byte) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for len(lines) > 0 {
-			at := bytes.Index(lines, substr)
+			at := indexSubstring(lines, substr)
 			if at < 0 {
 				return
 			}

@@ -10,7 +10,8 @@
 // were lost) or a run of another release. An outdated, corrupt or missing index makes a search
 // slower but never changes its results.
 //
-// The package keeps nothing in memory between searches.
+// The package keeps nothing in memory between searches, except buffers that the garbage
+// collector may free.
 package nameindex
 
 import (
@@ -52,7 +53,7 @@ func IsOutdated(path string, v catalog.View, minScanCost int64) bool {
 		return true
 	}
 	defer raw.Close()
-	f, err := openIndex(raw)
+	f, err := openIndex(raw, new([]byte))
 	if err != nil {
 		return true
 	}
@@ -78,7 +79,9 @@ func searchWithIndex(path string, v catalog.View, query collation.Query, limit i
 		return nil, 0, err
 	}
 	defer raw.Close()
-	f, err := openIndex(raw)
+	buf := tableBuffers.Get().(*[]byte)
+	defer tableBuffers.Put(buf)
+	f, err := openIndex(raw, buf)
 	if err != nil {
 		return nil, 0, err
 	}

@@ -1,6 +1,7 @@
 package filesui
 
 import (
+	"bytes"
 	"cmp"
 	"net/http"
 	"net/url"
@@ -78,14 +79,17 @@ func reorder[T any](list []T, indexes []int) []T {
 // sortedIndexes returns the indexes of list in the order that [sortListing] describes.
 func sortedIndexes(list []space.Info, by sortOrder) []int {
 	type sortKey struct {
-		group         int
-		value         int64 // larger values come first
-		nameRank      int
-		originalIndex int // index in list, whose elements are too large to swap cheaply
+		group            int
+		value            int64 // larger values come first
+		nameFrom, nameTo int   // range of the name's key in nameKeys
+		originalIndex    int   // index in list, whose elements are too large to swap cheaply
 	}
 	ranks := make([]sortKey, len(list))
+	nameKeys := make([]byte, 0, estimateNameKeyBytes(list))
 	for i, info := range list {
-		ranks[i] = sortKey{group: sortGroup(info), originalIndex: i}
+		from := len(nameKeys)
+		nameKeys = collation.AppendSortKey(nameKeys, info.Name)
+		ranks[i] = sortKey{group: sortGroup(info), nameFrom: from, nameTo: len(nameKeys), originalIndex: i}
 		switch {
 		case by == sortByTime && !info.IsDir:
 			ranks[i].value = modTimeOrCreated(info).UnixMilli()
@@ -93,18 +97,27 @@ func sortedIndexes(list []space.Info, by sortOrder) []int {
 			ranks[i].value = info.Size
 		}
 	}
-	collation.Sort(ranks, func(r sortKey) string { return list[r.originalIndex].Name })
-	for i := range ranks {
-		ranks[i].nameRank = i
-	}
 	slices.SortFunc(ranks, func(a, b sortKey) int {
-		return cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(b.value, a.value), cmp.Compare(a.nameRank, b.nameRank))
+		if order := cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(b.value, a.value)); order != 0 {
+			return order
+		}
+		byName := bytes.Compare(nameKeys[a.nameFrom:a.nameTo], nameKeys[b.nameFrom:b.nameTo])
+		return cmp.Or(byName, cmp.Compare(a.originalIndex, b.originalIndex))
 	})
 	indexes := make([]int, len(ranks))
 	for i, r := range ranks {
 		indexes[i] = r.originalIndex
 	}
 	return indexes
+}
+
+// estimateNameKeyBytes returns a capacity that usually holds the sort keys of all names in list.
+// Growing the buffer instead would allocate five times as much.
+func estimateNameKeyBytes(list []space.Info) (n int) {
+	for i := range list {
+		n += 5*len(list[i].Name) + 8
+	}
+	return n
 }
 
 // sortGroup returns 0 for a folder, 1 for a file, and 2 for a junk file.
