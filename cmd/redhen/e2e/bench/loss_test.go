@@ -47,11 +47,6 @@ func (n testNetwork) varyLoss(t *testing.T, line Line, rates []float64) (stop fu
 	return cancel
 }
 
-// bottleneckLine returns a line of 10 Mbit/s and 50 ms that drops packets only when it is full.
-func bottleneckLine(queue time.Duration, policed bool) Line {
-	return Line{BytesPerSecond: 10e6 / 8, RoundTripTime: 50 * time.Millisecond, MaxQueueDelay: queue, Policed: policed}
-}
-
 // payloadIn returns the bytes that the line carries in d, without IP and TCP headers.
 func (l Line) payloadIn(d time.Duration) float64 {
 	return l.BytesPerSecond * payloadBytesPerSecond / UplinkBytesPerSecond * d.Seconds()
@@ -141,29 +136,6 @@ func TestLoss_AfterRise(t *testing.T) {
 	c.SetLine(line)
 	took := timeCall(func() { upload("after", 2*size) })
 	printMeasurement("loss_after_rise", 100*size/line.payloadIn(took), "%", bbr)
-}
-
-// TestLoss_HouseholdTraffic measures how much of the line a TCP upload with CUBIC gets while the
-// box in the same house replicates a large file. The baseline is the same upload on a free line.
-func TestLoss_HouseholdTraffic(t *testing.T) {
-	requireTools(t)
-	runBesideIdle(t)
-	for name, line := range map[string]Line{
-		"household_loss_0.1":      lossyLine(0.001),
-		"household_loss_1":        lossyLine(0.01),
-		"household_shallow_queue": bottleneckLine(5*time.Millisecond, false),
-		"household_policer":       bottleneckLine(20*time.Millisecond, true),
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c := newCircle(t, t.TempDir(), t.TempDir())
-			mia := c.addUserLedBy(t, c.boxes[0], "mia")
-			c.SetLine(line)
-			alone := c.measureTCP(t, line, "cubic", 20*time.Second)
-			startUpload(t, c.boxes[0], mia, int64(line.payloadIn(40*time.Second)))
-			printMeasurement(name, c.measureTCP(t, line, "cubic", 40*time.Second), "%", alone)
-		})
-	}
 }
 
 // startUpload uploads a file in the background. When the test ends, it kills the box to abort an
