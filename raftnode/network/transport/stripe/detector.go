@@ -37,13 +37,12 @@ const (
 	minBackoff = 15 * time.Second
 	maxBackoff = 16 * time.Minute
 
-	// During a backoff, the window shrinks by yieldFactor at each loss, but not below minYieldShare
-	// of what one connection had carried. It then grows by yieldGrowth bytes more in each round trip
-	// than in the one before. That is slower than TCP while losses are frequent, and still fills a
-	// line that has become free.
-	yieldFactor   = 0.7
-	minYieldShare = 0.4
-	yieldGrowth   = 16
+	// After congestion, the window shrinks by yieldFactor at each loss, but not below minWindowLimit
+	// bytes. It then grows by yieldGrowth bytes more in each round trip than in the one before. That
+	// is much slower than TCP while losses are frequent, and still fills a line that has become free.
+	yieldFactor    = 0.7
+	minWindowLimit = 4000
+	yieldGrowth    = 2
 )
 
 // sample describes the traffic of one round trip, or the sum of several.
@@ -88,6 +87,8 @@ func (s *sample) lossRate() float64 { return float64(s.lossEvents+1) / float64(s
 //
 // Without a queue that the pacer can see, one QUIC connection would still take about three times as
 // much as the household's TCP uploads. The detector therefore limits its window after congestion.
+// Each attempt to stripe disturbs the household, so the next one is made only if loss keeps that
+// limit far below what the line has carried.
 //
 // Jitter holds a connection back without any loss. quic-go mistakes the delays of Wi-Fi or of a busy
 // processor for a queue and leaves slow start (HyStart), after which its window may need a minute
@@ -101,28 +102,36 @@ type lossDetector struct {
 	backoff    time.Duration
 
 	singleConnWindow int // the bytes per round trip that one connection carried before striping
-	windowLimit      int // in bytes; zero except during a backoff after congestion
+	windowLimit      int // in bytes; zero except between congestion and the next attempt to stripe
+	peakWindow       int // the most bytes per round trip that one connection has carried
 	roundsSinceLoss  int
 }
 
 // observe processes the sample of one round trip in which packets were sent.
 func (d *lossDetector) observe(now time.Time, s sample) {
-	switch {
-	case d.striping:
+	if d.striping {
 		d.checkForCongestion(now, s)
-	case !now.Before(d.retryAt):
-		d.windowLimit = 0
-		d.measureBaseline(now, s)
-	case d.windowLimit > 0:
+		return
+	}
+	if d.windowLimit > 0 {
 		d.adjustWindowLimit(s)
 	}
+	if now.Before(d.retryAt) || d.windowLimit > d.peakWindow/2 {
+		d.baseline = sample{}
+		return
+	}
+	d.measureBaseline(now, s)
 }
 
 func (d *lossDetector) adjustWindowLimit(s sample) {
-	if d.roundsSinceLoss++; s.lossEvents > 0 && d.roundsSinceLoss > 2 { // one overflow can span two samples
-		d.windowLimit, d.roundsSinceLoss = int(max(yieldFactor*float64(d.windowLimit), minYieldShare*float64(d.singleConnWindow))), 0
-	} else if s.bytes > d.windowLimit/2 { // an unused window does not grow
+	d.roundsSinceLoss++
+	switch {
+	case s.lossEvents > 0 && d.roundsSinceLoss > 2: // one overflow can span two samples
+		d.windowLimit = max(int(yieldFactor*float64(d.windowLimit)), minWindowLimit)
+		d.roundsSinceLoss = 0
+	case s.bytes > d.windowLimit*3/4: // an unused window does not grow
 		d.windowLimit += yieldGrowth * d.roundsSinceLoss
+		d.peakWindow = max(d.peakWindow, min(d.windowLimit, s.bytes))
 	}
 }
 
@@ -135,6 +144,8 @@ func (d *lossDetector) measureBaseline(now time.Time, s sample) {
 	case complete && b.queuedRounds <= b.rounds/2 && b.lossRate() < maxLossRate:
 		d.striping, d.excessLoss, d.expiresAt = true, 0, now.Add(baselineLifetime)
 		d.singleConnWindow = b.bytes / b.rounds
+		d.peakWindow = max(d.peakWindow, d.singleConnWindow)
+		d.windowLimit = 0
 	case complete, b.packets > maxBaselinePackets:
 		*b = sample{}
 	}
@@ -155,9 +166,11 @@ func (d *lossDetector) checkForCongestion(now time.Time, s sample) {
 		tolerated, d.expiresAt = maxDelayLimitedLossRate, now.Add(baselineLifetime)
 	}
 	d.excessLoss = max(0, d.excessLoss+min(float64(s.lossEvents)-tolerated*float64(s.packets), maxExcessPerRound))
-	if window := d.singleConnWindow; d.excessLoss > maxExcessLossEvents {
+	if d.excessLoss > maxExcessLossEvents {
+		window, peak := d.singleConnWindow, d.peakWindow
 		d.backOff(now)
-		d.singleConnWindow, d.windowLimit = window, window
+		d.windowLimit = max(window, minWindowLimit)
+		d.peakWindow = max(peak, 3*minWindowLimit) // the smallest limit always leads to another attempt
 	}
 }
 

@@ -83,10 +83,11 @@ func TestLossDetector_StripesIfWindowGrowsSlowly(t *testing.T) {
 	}
 }
 
-// TestLossDetector_LimitsWindowAfterCongestion checks the window limit during a backoff: it falls to
-// its minimum under frequent loss, recovers without loss, and ends with the backoff.
+// TestLossDetector_LimitsWindowAfterCongestion checks the window limit: it falls to its minimum
+// under frequent loss, and recovers without loss. Only a low limit ends with the backoff.
 func TestLossDetector_LimitsWindowAfterCongestion(t *testing.T) {
 	const window, rtt = 50_000, 50 * time.Millisecond
+	const backoffRounds = int(minBackoff / rtt)
 	var d lossDetector
 	now := time.Unix(0, 0)
 	run := func(rounds, lossEvents int) int {
@@ -100,13 +101,19 @@ func TestLossDetector_LimitsWindowAfterCongestion(t *testing.T) {
 	if run(19, 0) != 0 || !d.striping {
 		t.Fatalf("after one loss: %+v", d)
 	}
-	if got := run(30, 10); d.striping || float64(got) < minYieldShare*window || got > window/2 {
+	if got := run(40, 10); d.striping || got != minWindowLimit {
 		t.Errorf("after congestion: %+v", d)
 	}
-	if got := run(100, 0); got < window {
-		t.Errorf("the limit is %d after five seconds without loss", got)
+	if got := run(backoffRounds, 0); got < window {
+		t.Errorf("the limit is %d after %v without loss", got, minBackoff)
 	}
-	if got := run(int(minBackoff/rtt), 0); got != 0 {
-		t.Errorf("the limit is %d after the backoff", got)
+	for range 10 {
+		run(1, 1)
+		if run(backoffRounds, 0) == 0 {
+			t.Fatal("rare losses at the rate of the line led to another attempt to stripe")
+		}
+	}
+	if run(40, 1) != 0 || !d.striping {
+		t.Errorf("frequent losses did not lead to another attempt to stripe: %+v", d)
 	}
 }

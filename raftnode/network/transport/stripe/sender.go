@@ -26,10 +26,10 @@ const (
 // Pacer is the delay-based congestion control that limits the total rate of all connections.
 type Pacer interface {
 	// TakeQueueState describes the delay probes since the previous call. The queue was standing if
-	// all of them exceeded the target delay, and limiting if it stopped the window from growing.
+	// all of them exceeded half the target delay, and limiting if it stopped the window from growing.
 	TakeQueueState() (standing, limiting bool)
 	// SetStriping reports how many bytes per round trip one connection carried before striping
-	// began. Zero means that striping is off. A windowLimit above zero caps the congestion window.
+	// began. Zero means that striping is off. A windowLimit above zero caps the bytes per round trip.
 	SetStriping(singleConnWindow, windowLimit int)
 	// HandleProbeDatagram processes the reply to a probe from [Sender.SendProbe].
 	HandleProbeDatagram(reply []byte)
