@@ -10,7 +10,7 @@ const (
 	PingProtocol        = pingProtocol
 	MaxQueuedFrameAge   = maxQueuedFrameAge
 	BulkWriteThreshold  = bulkWriteThreshold
-	TargetQueueDelay    = targetQueueDelay
+	TargetQueueDelay    = maxTargetDelay
 	UnpacedInitialBytes = unpacedInitialBytes
 )
 

@@ -86,10 +86,10 @@ func TestStriping_YieldsToHouseholdAtShallowQueue(t *testing.T) {
 	withLine(t, testLine{bitsPerSecond: 10e6, rtt: 50 * time.Millisecond, queue: 5 * time.Millisecond}, func(e *natEnv) {
 		e.startStripedUpload()
 		e.wantShare("alone", 0.5, func() { time.Sleep(20 * time.Second) })
-		e.wantShare("beside the household's upload", 0.1, func() {
+		e.wantShare("beside the household's upload", 0.03, func() {
 			share := e.measureHousehold(20 * time.Second)
-			if e.t.Logf("the household has %.2f", share); share < 0.43 {
-				e.t.Error("want half of the 0.85 that it has alone")
+			if e.t.Logf("the household has %.2f", share); share < 0.6 {
+				e.t.Error("want 70 % of the 0.85 that it has alone")
 			}
 		})
 	})

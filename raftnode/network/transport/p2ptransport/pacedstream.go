@@ -18,6 +18,10 @@ const (
 	bulkWriteThreshold  = 32 << 10 // a write of at least this size is always paced
 )
 
+// minBytesPerYield is how much a write sends before it gives way to other streams again, so that it
+// never appears to have stalled.
+const minBytesPerYield = 4 << 10
+
 // pacedStream is a [transport.Stream] that delays its writes to leave room on the uplink for other traffic. A
 // pacer leaves room for small messages, such as those of Raft, and for the household's own traffic.
 // A rateLimiter enforces the keeper's bandwidth limit. Writes also give way to streams of higher
@@ -69,9 +73,14 @@ func (s *pacedStream) Write(b []byte) (written int, err error) {
 		written, err = s.Stream.Write(b)
 		return written, normalizeTimeout(err)
 	}
-	defer s.uplink.writerPriorities.beginWrite(priority)()
 	defer s.pacer.writerPriorities.beginWrite(priority)()
-	for written < len(b) && err == nil {
+	for nextYield := 0; written < len(b) && err == nil; {
+		if written >= nextYield {
+			if err := s.yield(priority); err != nil {
+				return written, err
+			}
+			nextYield = written + minBytesPerYield
+		}
 		segment := b[written:min(len(b), written+s.uplink.limiter.capBurst(s.pacer.segmentSize()))]
 		if err = s.waitToSend(len(segment), priority); err == nil {
 			var n int
@@ -83,13 +92,20 @@ func (s *pacedStream) Write(b []byte) (written int, err error) {
 	return written, normalizeTimeout(err)
 }
 
-// waitToSend waits until n bytes may be sent.
-func (s *pacedStream) waitToSend(n int, priority transport.Priority) error {
+// yield waits while the stream should give way to streams of higher priority.
+func (s *pacedStream) yield(priority transport.Priority) error {
 	for began := time.Now(); time.Since(began) < s.yieldDuration(priority, began); {
 		if err := s.sleep(priorityHoldTime, nil); err != nil {
 			return err
 		}
 	}
+	return nil
+}
+
+// waitToSend waits until n bytes may be sent. Only this wait makes streams to other boxes give way,
+// because a stream that waits for its receiver has no use for the uplink.
+func (s *pacedStream) waitToSend(n int, priority transport.Priority) error {
+	defer s.uplink.writerPriorities.beginWrite(priority)()
 	now := time.Now()
 	if err := s.sleep(max(s.uplink.limiter.reserve(now, n, s.isKeeperTraffic), s.pacer.reserveSendSlot(now, n)), nil); err != nil {
 		return err
@@ -112,9 +128,13 @@ func (s *pacedStream) waitToSend(n int, priority transport.Priority) error {
 // whether the uplink has room, less and less often while it stays saturated.
 func (s *pacedStream) yieldDuration(priority transport.Priority, began time.Time) time.Duration {
 	switch limited := s.uplink.limiter.isLimited(); {
-	case !s.uplink.writerPriorities.isHigherPriorityActive(priority), limited && s.isKeeperTraffic:
+	case limited && s.isKeeperTraffic:
 		return 0
-	case limited, s.pacer.writerPriorities.isHigherPriorityActive(priority):
+	case s.pacer.writerPriorities.isHigherPriorityActive(priority):
+		return maxYieldTime(priority)
+	case !s.uplink.writerPriorities.isHigherPriorityActive(priority):
+		return 0
+	case limited:
 		return maxYieldTime(priority)
 	}
 	_, saturatedFor := s.pacer.queueDelay()

@@ -1,12 +1,12 @@
 package p2ptransport
 
 import (
-	"cmp"
 	"slices"
 	"sync"
 	"time"
 
 	"redhen/provision/sleep"
+	"redhen/raftnode/network/transport"
 	"redhen/raftnode/network/transport/stripe"
 )
 
@@ -17,31 +17,32 @@ import (
 // wait in the same queue. The pacer therefore limits the bulk data in flight to each box to a
 // window. Probes are sent between the data. The reply to a probe shows that all data before it has
 // left the queue, and how long the probe was queued on the forward path. The window is then set to
-// the size that would have produced a delay of targetQueueDelay (Wei, Jin, Low, Hegde: FAST TCP,
-// 2006). Delay on the return path is ignored, because the other house may be saturating its own
-// uplink (as in LEDBAT, RFC 6817).
+// the size that would have produced the target of the delayEstimator (Wei, Jin, Low, Hegde: FAST
+// TCP, 2006). Delay on the return path is ignored, because the other house may be saturating its
+// own uplink (as in LEDBAT, RFC 6817).
 const (
-	targetQueueDelay      = 25 * time.Millisecond
-	minStripedQueueDelay  = 8 * time.Millisecond  // lower bound on the target while data is striped
-	maxStripedQueueDelay  = 15 * time.Millisecond // upper bound on that target
-	slowStartGrowthFactor = 1.5                   // minimum factor by which the congestion window grows per round trip while the delay is below a third of the target
-	stripedGrowthFactor   = 1.3                   // replaces slowStartGrowthFactor while data is striped
-	// stripedSmoothing is the part of the way to its target that the window of striped data moves
-	// at each probe (gamma in FAST TCP). Without it, the window oscillates on a long path.
-	stripedSmoothing = 0.3
+	slowStartGrowthFactor = 1.5 // minimum factor by which the congestion window grows per round trip while the delay is below a third of the target
+	stripedGrowthFactor   = 1.3 // replaces slowStartGrowthFactor while data is striped
+	// windowSmoothing is the part of the way to its target that the window moves at each probe (gamma
+	// in FAST TCP). Without it, the window oscillates on a long path.
+	windowSmoothing = 0.3
+	// usedWindowFactor relates the bytes in flight to the window that counts as used. Replies that
+	// arrive together empty a part of even a fully used window.
+	usedWindowFactor = 1.3
 
-	minPacedSegmentSize     = 4 << 10 // lower bound on the bytes sent at once, which are normally a sixteenth of the congestion window
+	minPacedSegmentSize     = 1200 // lower bound on the bytes sent at once; it fits into every QUIC packet
 	maxPacedSegmentSize     = 32 << 10
-	packetPayloadSize       = 1200 // fits into every QUIC packet
-	minCongestionWindow     = 2 * minPacedSegmentSize
+	minCongestionWindow     = 5 * minPacedSegmentSize
 	initialCongestionWindow = 64 << 10
 	maxCongestionWindow     = 16 << 20
 
-	pacingGain            = 1.25                 // the congestion window is sent over RTT/pacingGain instead of in one burst
-	timerSlack            = 5 * time.Millisecond // if a timer fires up to this late, the pacer sends faster to catch up
-	baseDelayPeriod       = time.Minute          // a measured minimum delay expires after two periods, as routes change and clocks drift
-	minProbeInterval      = 2 * time.Millisecond // minimum time between two probes
-	queueDelaySampleCount = 3                    // the minimum of this many samples is used, because CPU load also delays probes
+	timerSlack       = 5 * time.Millisecond // if a timer fires up to this late, the pacer sends faster to catch up
+	minProbeInterval = 2 * time.Millisecond // minimum time between two probes
+
+	// When the window has shrunk to suspectWindowShare of its peak, bulk data pauses to find out
+	// whether it causes the delay. It does so at most once in minDrainInterval.
+	suspectWindowShare = 0.6
+	minDrainInterval   = 5 * time.Second
 )
 
 // probeState tells whether a pacer is getting measurements from probes, the small messages that
@@ -61,37 +62,37 @@ type sentProbe struct {
 	bytesSent     int64
 	bytesInFlight int64
 	windowBytes   float64
+	isAfterDrain  bool // bulk data paused before the probe until the queue was empty
 	isStriped     bool // the probe also travels as a datagram, so that only a queue can delay it
 }
 
-// pacer limits the rate of bulk data to one box, based on measured one-way delays. Each delay is
-// the arrival time on the other box's clock minus the send time on this box's clock. It includes
-// the unknown offset between the clocks, so only differences between delays are meaningful.
+// pacer limits the rate of bulk data to one box, based on measured one-way delays.
 type pacer struct {
 	probeNeeded      chan struct{} // holds a token when a probe should be sent
 	writerPriorities priorityTracker
 	stripeSender     *stripe.Sender
 	epoch            time.Time // the arbitrary origin that is assumed for the other box's clock
 
-	mu                   sync.Mutex // guards the fields below
-	probeState           probeState
-	windowOpened         chan struct{} // closed and replaced when more data may be sent
-	congestionWindow     float64       // in bytes
-	bytesSent            int64
-	bytesAcked           int64
-	pendingProbes        []sentProbe // probes that have no reply yet
-	firstPendingProbe    uint64      // the number of pendingProbes[0]; each probe stream counts from zero
-	nextSendAt           time.Time   // when the next segment may be sent
-	rtt                  time.Duration
-	baseDelays           []time.Duration // minimum one-way delays measured in the previous and in the current baseDelayPeriod
-	baseDelayPeriodStart time.Time       // when the current baseDelayPeriod began
-	queueDelays          []time.Duration // queueing delays of the latest probes
-	lastUnsaturatedAt    time.Time       // when a probe last found the link not saturated
-	wasQueued            bool            // a probe since the last call of TakeQueueState was queued
-	wasBelowTarget       bool            // a probe since that call was queued for less than stripedTargetDelay
-	wasLimitedByDelay    bool            // since that call, the queue has stopped the window of striped data from growing
-	singleConnWindow     int             // see SetStriping
-	windowLimit          int             // see SetStriping
+	mu                sync.Mutex // guards the fields below
+	probeState        probeState
+	windowOpened      chan struct{} // closed and replaced when more data may be sent
+	congestionWindow  float64       // in bytes
+	bytesSent         int64
+	bytesAcked        int64
+	pendingProbes     []sentProbe   // probes that have no reply yet
+	firstPendingProbe uint64        // the number of pendingProbes[0]; each probe stream counts from zero
+	nextSendAt        time.Time     // when the next segment may be sent
+	rtt               time.Duration // smoothed
+	delays            delayEstimator
+	lastDrainAt       time.Time // when bulk data last paused to empty the queue
+	isDraining        bool      // that pause began after the latest probe
+	peakWindow        float64   // the largest congestion window since that pause
+	lastUnsaturatedAt time.Time // when a probe last found the link not saturated
+	wasQueued         bool      // a probe since the last call of TakeQueueState was queued
+	wasNearlyEmpty    bool      // a probe since that call was queued for less than half the target delay
+	wasLimitedByDelay bool      // since that call, the queue has stopped the window of striped data from growing
+	singleConnWindow  int       // see SetStriping
+	windowLimit       int       // see SetStriping
 }
 
 func newPacer() *pacer {
@@ -103,37 +104,40 @@ func (p *pacer) segmentSize() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	size := p.congestionWindow / 16
-	if p.windowLimit > 0 { // the queue is too shallow for bursts
-		return min(max(int(size/4), packetPayloadSize), maxPacedSegmentSize)
+	if limit := p.activeWindowLimit(); limit > 0 { // the queue is too shallow for bursts
+		size = min(size, limit/64)
 	}
-	if p.singleConnWindow > 0 && p.rtt > 0 {
-		// Striped segments leave as bursts, which must be short compared with the target delay.
-		size = min(size, p.congestionWindow*p.stripedTargetDelay().Seconds()/p.rtt.Seconds()/2)
+	if p.rtt > 0 {
+		// Segments leave as bursts, which must be short compared with the target delay.
+		size = min(size, p.congestionWindow*p.delays.target().Seconds()/p.rtt.Seconds()/2)
 	}
 	return min(max(int(size), minPacedSegmentSize), maxPacedSegmentSize)
 }
 
-// reserveSendSlot reserves a time slot for sending n bytes at the paced rate, and returns how long the
-// caller must wait until that slot begins.
+// reserveSendSlot reserves a time slot for sending n bytes, and returns how long the caller must
+// wait until that slot begins. The slots spread the window evenly over a round trip.
 func (p *pacer) reserveSendSlot(now time.Time, n int) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	slack := timerSlack
-	if p.windowLimit > 0 { // catching up would cause a burst
-		slack /= 4
+	window, slack := p.congestionWindow, timerSlack
+	if limit := p.activeWindowLimit(); limit > 0 {
+		window = min(window, limit)
+		slack /= 4 // catching up would cause a burst
 	}
-	if earliest := now.Add(-slack); p.nextSendAt.Before(earliest) {
-		p.nextSendAt = earliest
-	}
+	p.nextSendAt = maxTime(p.nextSendAt, now.Add(-slack))
 	wait := p.nextSendAt.Sub(now)
-	gain := pacingGain
-	if p.singleConnWindow > 0 && p.rtt > 0 {
-		// QUIC does not smooth the sum of the connections, so on a long path the full gain would
-		// overflow the queue within one round trip.
-		gain = min(gain, 1+2*targetQueueDelay.Seconds()/p.rtt.Seconds())
-	}
-	p.nextSendAt = p.nextSendAt.Add(time.Duration(float64(p.rtt) * float64(n) / (gain * p.congestionWindow)))
+	p.nextSendAt = p.nextSendAt.Add(time.Duration(float64(p.rtt) * float64(n) / window))
 	return wait
+}
+
+// activeWindowLimit returns the bytes per round trip that may be sent at a bottleneck without a
+// usable queue, or zero if there is no such limit. Data for which a user is waiting has none. The
+// caller must hold p.mu.
+func (p *pacer) activeWindowLimit() float64 {
+	if p.writerPriorities.isHigherPriorityActive(transport.PriorityNormal) {
+		return 0
+	}
+	return float64(p.windowLimit)
 }
 
 // windowWaitChan returns nil if the congestion window allows more data to be sent. Otherwise it
@@ -165,10 +169,8 @@ func (p *pacer) requestProbe() { sleep.Wake(p.probeNeeded) }
 func (p *pacer) queueDelay() (wait, saturatedFor time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.queueDelays) == 0 {
-		return 0, 0
-	}
-	if wait = slices.Min(p.queueDelays); p.isSaturated(wait) {
+	wait = p.delays.queueDelay()
+	if p.delays.isSaturated() {
 		saturatedFor = time.Since(p.lastUnsaturatedAt)
 	}
 	return wait, saturatedFor
@@ -180,7 +182,12 @@ func (p *pacer) queueDelay() (wait, saturatedFor time.Duration) {
 func (p *pacer) resetMeasurements(s probeState) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.probeState, p.bytesAcked, p.pendingProbes, p.baseDelays, p.queueDelays, p.baseDelayPeriodStart = s, p.bytesSent, nil, nil, nil, time.Time{}
+	p.probeState = s
+	p.bytesAcked = p.bytesSent
+	p.delays = delayEstimator{}
+	p.lastDrainAt = time.Time{}
+	p.isDraining = false
+	p.pendingProbes = nil
 	p.firstPendingProbe = 0
 	p.wakeWriters()
 }
@@ -203,21 +210,40 @@ func (p *pacer) wakeWriters() {
 }
 
 // recordProbeSent records that a delay probe is being sent. The result next is the minimum time
-// until the next probe. Once per baseDelayPeriod, drain is how long bulk data must pause so that
-// the link's minimum delay can be measured with an empty queue. Otherwise drain is zero.
+// until the next probe. If drain is not zero, bulk data must pause for that long, so that the next
+// probe measures the delay without this box's data in the queue.
 func (p *pacer) recordProbeSent(now time.Time) (next, drain time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.pendingProbes = append(p.pendingProbes, sentProbe{now, p.bytesSent, p.bytesSent - p.bytesAcked, p.congestionWindow, p.singleConnWindow > 0})
-	if p.baseDelayPeriodStart.IsZero() {
-		p.baseDelayPeriodStart = now
-	} else if now.Sub(p.baseDelayPeriodStart) > baseDelayPeriod && len(p.baseDelays) > 0 {
-		p.baseDelayPeriodStart, p.baseDelays, drain = now, []time.Duration{p.baseDelays[len(p.baseDelays)-1], unknownBaseDelay}, p.rtt
+	p.pendingProbes = append(p.pendingProbes, sentProbe{
+		sentAt:        now,
+		bytesSent:     p.bytesSent,
+		bytesInFlight: p.bytesSent - p.bytesAcked,
+		windowBytes:   p.congestionWindow,
+		isAfterDrain:  p.isDraining,
+		isStriped:     p.singleConnWindow > 0,
+	})
+	p.peakWindow = max(p.peakWindow, p.congestionWindow)
+	p.isDraining = p.delays.startPeriodIfDue(now) || p.suspectsForeignDelay(now)
+	if p.isDraining || p.lastDrainAt.IsZero() { // the first probe also finds an empty queue
+		p.lastDrainAt = now
+		p.peakWindow = 0
+	}
+	if p.isDraining {
+		drain = p.rtt
 	}
 	return max(p.rtt/8, minProbeInterval), drain
 }
 
-const unknownBaseDelay = time.Duration(1<<63 - 1)
+// suspectsForeignDelay reports whether a delay that a higher target would allow for has shrunk the
+// window. The caller must hold p.mu.
+func (p *pacer) suspectsForeignDelay(now time.Time) bool {
+	if p.lastDrainAt.IsZero() || now.Sub(p.lastDrainAt) < minDrainInterval {
+		return false
+	}
+	delay := p.delays.queueDelay()
+	return p.congestionWindow < suspectWindowShare*p.peakWindow && delay > p.delays.target() && delay < maxTargetDelay
+}
 
 // handleProbeReply processes the reply to the probe with the given number, unless that probe or a
 // later one has already been answered. The arrived argument is the arrival time that the reply
@@ -234,76 +260,64 @@ func (p *pacer) handleProbeReply(number uint64, now, arrived time.Time) bool {
 	}
 	m := p.pendingProbes[i]
 	p.firstPendingProbe = number + 1
-	p.pendingProbes, p.bytesAcked, p.rtt = p.pendingProbes[i+1:], m.bytesSent, now.Sub(m.sentAt)
+	p.pendingProbes = p.pendingProbes[i+1:]
+	p.bytesAcked = m.bytesSent
+	rtt := now.Sub(m.sentAt)
+	if number == 0 {
+		p.rtt = rtt
+	}
+	p.rtt += (rtt - p.rtt) / 4
 	defer p.wakeWriters()
 	if p.singleConnWindow > 0 && !m.isStriped {
 		return true // the probe may have waited for the link's congestion window
 	}
-	wait := min(p.recordOneWayDelay(arrived.Sub(m.sentAt)), p.rtt)
-	p.queueDelays = append(p.queueDelays[max(0, len(p.queueDelays)+1-queueDelaySampleCount):], wait)
-	p.wasQueued = p.wasQueued || slices.Min(p.queueDelays) > 0
-	p.wasBelowTarget = p.wasBelowTarget || wait < p.stripedTargetDelay()
-	if !p.isSaturated(wait) {
+	p.updateQueueState(now, m, p.delays.record(arrived.Sub(m.sentAt), rtt, m.isAfterDrain))
+	p.congestionWindow = max(min(p.nextCongestionWindow(m), maxCongestionWindow), minCongestionWindow)
+	return true
+}
+
+// updateQueueState notes for TakeQueueState and queueDelay that the probe m was queued for wait.
+// The caller must hold p.mu.
+func (p *pacer) updateQueueState(now time.Time, m sentProbe, wait time.Duration) {
+	p.wasQueued = p.wasQueued || p.delays.queueDelay() > 0
+	p.wasNearlyEmpty = p.wasNearlyEmpty || wait < p.delays.target()/2
+	if !p.delays.isSaturated() {
 		p.lastUnsaturatedAt = now
 	}
 	// The window stops growing when the queue holds one segment more than the target.
-	if m.isStriped && (slices.Min(p.queueDelays)-p.stripedTargetDelay()).Seconds()*float64(m.bytesInFlight) > minPacedSegmentSize*p.rtt.Seconds() {
+	excess := p.delays.queueDelay() - p.delays.target()
+	if m.isStriped && excess.Seconds()*float64(m.bytesInFlight) > minPacedSegmentSize*p.rtt.Seconds() {
 		p.wasLimitedByDelay = true
 	}
-	p.congestionWindow = max(min(p.nextCongestionWindow(m), float64(cmp.Or(p.windowLimit, maxCongestionWindow))), minCongestionWindow)
-	return true
 }
 
 // nextCongestionWindow returns the size of the congestion window in bytes after the reply to the delay probe
 // m. A window that was not fully used does not grow, and a window shrinks by at most half. The
 // caller must hold p.mu.
 func (p *pacer) nextCongestionWindow(m sentProbe) float64 {
-	growth := 1 + (p.targetDelay()-slices.Min(p.queueDelays)).Seconds()/max(p.rtt, targetQueueDelay).Seconds()
-	target := min(m.windowBytes, float64(m.bytesInFlight))*growth + minPacedSegmentSize // the extra segment makes flows on one link converge to equal shares
+	delay, targetDelay := p.delays.queueDelay(), p.delays.target()
+	used := min(m.windowBytes, usedWindowFactor*float64(m.bytesInFlight))
+	growth := 1 + (targetDelay-delay).Seconds()/max(p.rtt, maxTargetDelay).Seconds()
+	target := used*growth + minPacedSegmentSize // the extra segment makes flows on one link converge to equal shares
+	isStriped := p.singleConnWindow > 0
 	switch {
-	case p.singleConnWindow > 0:
-		if slices.Min(p.queueDelays) < p.targetDelay()/3 {
-			target = max(target, min(m.windowBytes, float64(m.bytesInFlight))*stripedGrowthFactor)
-		}
-		if growth > 1 {
-			target = max(target, p.congestionWindow)
-		}
-		return p.congestionWindow + stripedSmoothing*(max(target, m.windowBytes/2)-p.congestionWindow)
-	case slices.Max(p.queueDelays) < p.targetDelay()/3:
+	case !isStriped && slices.Max(p.delays.samples) < targetDelay/3:
 		return max(p.congestionWindow, target, min(m.windowBytes*slowStartGrowthFactor, 2*float64(m.bytesInFlight)))
-	case growth > 1:
-		return max(p.congestionWindow, target)
+	case isStriped && delay < targetDelay/3:
+		target = max(target, used*stripedGrowthFactor)
 	}
-	return max(target, m.windowBytes/2)
-}
-
-// targetDelay returns the queueing delay that the pacer aims for. The caller must hold p.mu.
-//
-// On a lossy line, the throughput of the household's TCP connections is inversely proportional to
-// the round-trip time, so striped data must keep the queue shorter. The normal target applies to
-// windows of up to half that of one connection, so that other traffic cannot starve the transfer.
-func (p *pacer) targetDelay() time.Duration {
-	if p.singleConnWindow > 0 && p.congestionWindow > float64(p.singleConnWindow)/2 {
-		return p.stripedTargetDelay()
+	if growth > 1 {
+		target = max(target, p.congestionWindow)
 	}
-	return targetQueueDelay
+	return p.congestionWindow + windowSmoothing*(max(target, m.windowBytes/2)-p.congestionWindow)
 }
-
-// stripedTargetDelay returns the target for striped data. The caller must hold p.mu.
-func (p *pacer) stripedTargetDelay() time.Duration {
-	return min(max(p.rtt/10, minStripedQueueDelay), maxStripedQueueDelay)
-}
-
-// isSaturated reports whether a queueing delay means that the link is full. The caller must hold
-// p.mu.
-func (p *pacer) isSaturated(wait time.Duration) bool { return wait > p.targetDelay()*4/5 }
 
 // SetStriping implements [stripe.Pacer].
 func (p *pacer) SetStriping(singleConnWindow, windowLimit int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if singleConnWindow > 0 && p.singleConnWindow == 0 {
-		p.queueDelays = nil // they include waits for the link's congestion window
+		p.delays.samples = nil // they include waits for the link's congestion window
 	}
 	p.singleConnWindow, p.windowLimit = singleConnWindow, windowLimit
 }
@@ -312,18 +326,7 @@ func (p *pacer) SetStriping(singleConnWindow, windowLimit int) {
 func (p *pacer) TakeQueueState() (standing, limiting bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	standing, limiting = p.wasQueued && !p.wasBelowTarget, p.wasLimitedByDelay
-	p.wasQueued, p.wasBelowTarget, p.wasLimitedByDelay = false, false, false
+	standing, limiting = p.wasQueued && !p.wasNearlyEmpty, p.wasLimitedByDelay
+	p.wasQueued, p.wasNearlyEmpty, p.wasLimitedByDelay = false, false, false
 	return standing, limiting
-}
-
-// recordOneWayDelay records a one-way delay and returns the amount by which it exceeds the minimum,
-// which is the queueing delay. The caller must hold p.mu.
-func (p *pacer) recordOneWayDelay(delay time.Duration) time.Duration {
-	if len(p.baseDelays) == 0 {
-		p.baseDelays = []time.Duration{delay}
-	}
-	last := &p.baseDelays[len(p.baseDelays)-1]
-	*last = min(*last, delay)
-	return max(0, delay-slices.Min(p.baseDelays))
 }

@@ -14,6 +14,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2papi"
+	"redhen/provision/sleep"
 	"redhen/raftnode/network/transport"
 	"redhen/raftnode/network/transport/p2ptransport"
 	"redhen/raftnode/network/transport/transporttest"
@@ -125,7 +126,7 @@ func TestPacer_FillsUplinkWithoutDelayingFrames(t *testing.T) {
 		withPacingTestEnv(t, old, func(v *pacingTestEnv) {
 			f := v.startBulkSender(annaBox, bertBox, transport.PriorityNormal)
 			for _, seconds := range map[bool][]int{false: {15, 120, 40}, true: {40}}[old] {
-				if shares, rtt := v.measure(seconds, f); shares[0] < 0.95 || rtt > testRTT+3*p2ptransport.TargetQueueDelay {
+				if shares, rtt := v.measure(seconds, f); shares[0] < 0.95 || rtt > testRTT+p2ptransport.TargetQueueDelay+5*time.Millisecond {
 					t.Errorf("old: %v; in %d s", old, seconds)
 				}
 			}
@@ -147,6 +148,20 @@ func TestPacer_IgnoresReturnPathDelay(t *testing.T) {
 	})
 }
 
+// TestPacer_AllowsForLongerRoute checks that a delay which the transfer does not cause is not
+// mistaken for a queue for long. A clock that drifts has the same effect.
+func TestPacer_AllowsForLongerRoute(t *testing.T) {
+	withPacingTestEnv(t, false, func(v *pacingTestEnv) {
+		f := v.startBulkSender(annaBox, bertBox, transport.PriorityNormal)
+		v.measure(10)
+		v.SetLink(annaBox, bertBox, transporttest.LinkConfig{Latency: testRTT/2 + 15*time.Millisecond})
+		v.measure(5)
+		if shares, _ := v.measure(20, f); shares[0] < 0.9 {
+			t.Error("the line is not full")
+		}
+	})
+}
+
 func TestPacer_YieldsToHouseholdTraffic(t *testing.T) {
 	withPacingTestEnv(t, false, func(v *pacingTestEnv) {
 		f := v.startBulkSender(annaBox, bertBox, transport.PriorityNormal)
@@ -161,7 +176,7 @@ func TestPacer_YieldsToHouseholdTraffic(t *testing.T) {
 			}
 		})
 		v.measure(2)
-		if shares, rtt := v.measure(10, f); shares[0] < 0.45 || rtt > testRTT+4*p2ptransport.TargetQueueDelay {
+		if shares, rtt := v.measure(10, f); shares[0] < 0.45 || rtt > testRTT+2*p2ptransport.TargetQueueDelay {
 			t.Error("beside a video call")
 		}
 		call.Reset()
@@ -210,6 +225,25 @@ func TestPriority_HigherIsSentFirst(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestPriority_SlowStreamDoesNotStarveOthers checks that a high-priority stream that is held up
+// elsewhere leaves the rest of the uplink to others.
+func TestPriority_SlowStreamDoesNotStarveOthers(t *testing.T) {
+	withPacingTestEnv(t, false, func(v *pacingTestEnv) {
+		v.networks[carlBox].Handle("drop", func(ctx context.Context, _ ident.BoxID, s transport.Stream) {
+			for b := make([]byte, testUplinkRate/100); sleep.For(ctx, 100*time.Millisecond) == nil; {
+				if _, err := io.ReadFull(s, b); err != nil {
+					return
+				}
+			}
+		})
+		v.startBulkSender(annaBox, carlBox, transport.PriorityInteractive)
+		v.measure(6)
+		if shares, _ := v.measure(10, v.startBulkSender(annaBox, bertBox, transport.PriorityBackground)); shares[0] < 0.6 {
+			t.Error("the line is idle")
+		}
+	})
 }
 
 // TestPriority_BlockedStreamDoesNotStarveOthers checks that a high-priority stream that nobody

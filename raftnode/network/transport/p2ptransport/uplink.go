@@ -68,7 +68,7 @@ type sharedUplink struct {
 func (u *sharedUplink) recordSend(now time.Time, queueDelay time.Duration) time.Duration {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.queueEmptyAt = maxTime(u.queueEmptyAt, now.Add(2*max(queueDelay, targetQueueDelay)))
+	u.queueEmptyAt = maxTime(u.queueEmptyAt, now.Add(2*max(queueDelay, maxTargetDelay)))
 	return u.pausedUntil.Sub(now)
 }
 
