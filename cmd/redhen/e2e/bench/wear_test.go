@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -70,7 +71,7 @@ func measureBytesPerWrite(t *testing.T, houses, files int, beforeFastWrites func
 	}
 	if files > 0 {
 		c.fillSpace(t, disks, space, files)
-		folder, name := raftnodetest.GeneratedFileName(files - 1)
+		folder, name := generatedDocumentName(files - 1)
 		must(t, client.checkExists(folder+"/"+name))
 		for _, b := range c.boxes { // the generated files are indexed once, two minutes after the start
 			eventually(t, func() error { return b.checkShardFileExists(space + statedir.SuffixNameIndex) })
@@ -157,6 +158,13 @@ func (d loopDisk) syncedBytesWritten(t *testing.T) float64 {
 	return d.bytesWritten(t)
 }
 
+// generatedDocumentName is like [raftnodetest.GeneratedFileName], but names no photos. A box indexes
+// each photo once, in the background, and the measurement would charge that work to its own writes.
+func generatedDocumentName(n int) (folder, name string) {
+	folder, name = raftnodetest.GeneratedFileName(n)
+	return folder, strings.Replace(name, ".jpg", ".dat", 1)
+}
+
 // fillSpace stops the boxes, gives all replicas of a space the same state with generated files, and
 // starts the boxes again.
 func (c testCircle) fillSpace(t *testing.T, disks []loopDisk, shard string, files int) {
@@ -168,7 +176,8 @@ func (c testCircle) fillSpace(t *testing.T, disks []loopDisk, shard string, file
 		must(t, err)
 		paths = append(paths, found...)
 	}
-	must(t, raftnodetest.AddGeneratedFilesToState(paths[0], files)) // the box that stopped first is ahead of no log
+	_, err := raftnodetest.AddNamedFilesToState(paths[0], files, generatedDocumentName) // the box that stopped first is ahead of no log
+	must(t, err)
 	state, err := os.ReadFile(paths[0])
 	must(t, err)
 	for i, b := range c.boxes {
