@@ -4,6 +4,7 @@ package bench
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -11,15 +12,22 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 	"golang.org/x/sync/errgroup"
 
 	"redhen/cmd/redhen/e2e/chromium"
+	"redhen/provision/testtier/testkit"
 )
 
 const (
 	smallFileCount = 2000
 	smallFileSize  = 4 << 10
+	davConnections = 128
+	// pagePollInterval is longer than pollInterval, because each look at a page costs the browser
+	// milliseconds of the processor time that it shares with the boxes.
+	pagePollInterval = 150 * time.Millisecond
 )
 
 // maxFilesPerSecond returns how many files of the given size the uplink can carry per second if
@@ -34,16 +42,33 @@ func TestSmall_WebDAVUploadRate(t *testing.T) {
 	requireTools(t)
 	c := newThreeHouseCircle(t)
 	d := c.addUserLedBy(t, c.boxes[0], "mia").clientFor(c.boxes[0])
+	d.openConnections(t, davConnections)
 	printMeasurement("small_by_program", filesPerSecond(smallFileCount, timeCall(func() { d.putMany(t, "notes", smallFileCount, smallFileSize, d.putDurable) })), "files/s", maxFilesPerSecond(smallFileSize))
 	c.waitUntilReplicated(t)
 	printMeasurement("small_20kB_by_program", filesPerSecond(600, timeCall(func() { d.putMany(t, "letters", 600, 20e3, d.putDurable) })), "files/s", maxFilesPerSecond(20e3))
+}
+
+// openConnections leaves the client with n idle connections. Opening them all during a measurement
+// would delay the packets of the simulated network, which runs in the same process. The boxes take
+// such a delay for a full line.
+func (c userClient) openConnections(t *testing.T, n int) {
+	var bodies []io.ReadCloser // a connection is busy until its response has been read
+	for range n {
+		resp, err := c.httpClient.Get(c.baseURL + "/login")
+		must(t, err)
+		bodies = append(bodies, resp.Body)
+	}
+	for _, body := range bodies {
+		_, err := io.Copy(io.Discard, body)
+		must(t, errors.Join(err, body.Close()))
+	}
 }
 
 // putMany creates a folder and fills it with files over 128 connections.
 func (c userClient) putMany(t *testing.T, folder string, files int, size int64, put func(string, *io.LimitedReader) error) {
 	must(t, c.davRequestNoBody("MKCOL", folder, io.Discard))
 	var group errgroup.Group
-	group.SetLimit(128)
+	group.SetLimit(davConnections)
 	for i := range files {
 		group.Go(func() error { return put(fmt.Sprintf("%s/note %d.dat", folder, i), randomData(size)) })
 	}
@@ -107,10 +132,12 @@ func TestSmall_BrowserUploadRate(t *testing.T) {
 	must(t, chromedp.Do(browser, chromedp.Navigate(d.baseURL+"/login"),
 		chromedp.SendKeys("[name=login]", d.login), chromedp.SendKeys("[name=password]", testPassword+"\r"),
 		chromedp.WaitReady(`a[href^="/files"]`), chromedp.Navigate(d.folderPageURL("notes")), chromedp.WaitReady(field)))
+	_, err := chromedp.Call(browser, network.Disable, cdp.Empty{}) // or else the browser sends the test a copy of each upload
+	must(t, err)
 	time.Sleep(2 * time.Second) // a browser is busy right after it starts
 	elapsed := timeCall(func() {
 		must(t, chromedp.Do(browser, chromedp.SetUploadFiles(field, paths, chromedp.NodeReady)))
-		eventually(t, func() error { return checkPageNotice(browser, "Copied to another house.") })
+		testkit.Eventually(t, waitTimeout, pagePollInterval, func() error { return checkPageNotice(browser, "Copied to another house.") })
 	})
 	must(t, d.checkFileCount("notes", smallFileCount))
 	printMeasurement("small_by_page", filesPerSecond(smallFileCount, elapsed), "files/s", maxFilesPerSecond(smallFileSize))
