@@ -19,7 +19,7 @@ func SharingForRewind(v circlestate.View, sp circlestate.Space) catalog.Sharing 
 			// To publish an earlier state again is the purpose of rewinding such a site.
 		case grant.Reason == Partner:
 			s.SharedExtensions = filetype.PhotoAndVideoExtensions()
-			addLibraryFolders(&s, grant.Library.Folders)
+			s.Libraries = append(s.Libraries, sharedLibraryOf(grant.Library.Folders))
 		default:
 			s.SharedNodes = appendOnce(s.SharedNodes, grant.Node)
 			if grant.Reason == Member && grant.Share != 0 {
@@ -30,18 +30,20 @@ func SharingForRewind(v circlestate.View, sp circlestate.Space) catalog.Sharing 
 	return s
 }
 
-// addLibraryFolders adds the folders that one partner gets. The choice may be nil.
-func addLibraryFolders(s *catalog.Sharing, choice *circlestate.LibraryFolders) {
+// sharedLibraryOf describes the folders that one partner gets. The choice may be nil.
+func sharedLibraryOf(choice *circlestate.LibraryFolders) catalog.SharedLibrary {
 	if !choice.IsLimited() {
-		s.LibraryFolders = appendOnce(s.LibraryFolders, catalog.RootNodeID)
-		return
+		return catalog.SharedLibrary{Folders: []catalog.NodeID{catalog.RootNodeID}}
 	}
+	library := catalog.SharedLibrary{Names: choice.Names}
 	for _, id := range choice.IDs {
-		if id != catalog.RootNodeID { // a choice of the root covers none of the folders in it
-			s.LibraryFolders = appendOnce(s.LibraryFolders, id)
+		if id == catalog.RootNodeID { // a choice of the root covers none of the folders in it
+			library.HasRootFiles = true
+		} else {
+			library.Folders = append(library.Folders, id)
 		}
 	}
-	s.LibraryNames = append(s.LibraryNames, choice.Names...)
+	return library
 }
 
 func appendOnce(nodes []catalog.NodeID, node catalog.NodeID) []catalog.NodeID {

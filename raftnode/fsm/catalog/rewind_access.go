@@ -35,11 +35,8 @@ type Sharing struct {
 	// WithheldCopies lists the files in an album's trash whose originals are deleted or hidden. They
 	// count as hidden files.
 	WithheldCopies []NodeID `cbor:"13,keyasint,omitempty"`
-	// LibraryFolders lists the directories whose files with [Sharing.SharedExtensions] a partner gets,
-	// except from the directories that are left out of Photos. The root stands for all directories.
-	// LibraryNames names further such directories in the root.
-	LibraryFolders []NodeID `cbor:"14,keyasint,omitempty"`
-	LibraryNames   []string `cbor:"15,keyasint,omitempty"`
+	// Libraries has one element for each user with whom the owner shares the photo library.
+	Libraries []SharedLibrary `cbor:"16,keyasint,omitempty"`
 }
 
 // Withdrawals is a set of the ways in which access is withdrawn.
@@ -64,7 +61,8 @@ type accessGuard struct {
 	Sharing
 	isShared    map[NodeID]bool
 	holdsShared map[NodeID]bool // the directories above the shared nodes
-	isLibrary   map[NodeID]bool // see [Sharing.LibraryFolders]
+	// libraryReaders has the readers that [Sharing.Libraries] adds at a directory.
+	libraryReaders map[NodeID][]reader
 	// currentReaders and possibleReaders cache the readers of directories.
 	currentReaders, possibleReaders map[NodeID][]reader
 	finder                          *burstFinder // nil until the bursts are needed
@@ -81,7 +79,7 @@ func newAccessGuard(p *rewindPlanner, s Sharing) *accessGuard {
 		Sharing:          s,
 		isShared:         map[NodeID]bool{},
 		holdsShared:      map[NodeID]bool{},
-		isLibrary:        p.libraryFolders(s),
+		libraryReaders:   p.readersOfLibraries(s.Libraries),
 		currentReaders:   map[NodeID][]reader{},
 		possibleReaders:  map[NodeID][]reader{},
 		hasOnlyDeletions: true,
@@ -108,7 +106,7 @@ func (g *accessGuard) restrictPlace(e Entry, t *rewindTarget, changes []transiti
 	readersBelow := func(ofDir []reader, s nodeState) []reader {
 		list := g.readersOf(e.Node, s, ofDir, hasSharedType)
 		if g.holdsShared[e.Node] && s.RemovedAt == 0 { // deleting a directory ends the shares inside it
-			list = append(list, reader{e.Node, seesEverything})
+			list = append(list, reader{share: e.Node, sees: seesEverything})
 		}
 		return list
 	}

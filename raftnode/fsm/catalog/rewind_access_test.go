@@ -318,3 +318,41 @@ func TestRewind_ListsLossesAndLetsMembersRestore(t *testing.T) {
 		t.Errorf("bob's trash: %+v, %v", trash, err)
 	}
 }
+
+func TestRewind_KeepsAPhotoFromTheRecipientWhoLostIt(t *testing.T) {
+	for _, tt := range []struct {
+		from, to   string
+		isWithheld bool
+	}{
+		{"/both/p.jpg", "/first/p.jpg", true},
+		{"/first/p.jpg", "/second/p.jpg", true},
+		{"/p.jpg", "/private/p.jpg", true},
+		{"/p.jpg", "/second/p.jpg", true},
+		{"/both/marked by a member/p.jpg", "/private/p.jpg", true},
+		{"/both/marked/p.jpg", "/private/p.jpg", false},
+		{"/first/p.jpg", "/both/p.jpg", false},
+		{"/first/p.jpg", "/p.jpg", false},
+		{"/p.jpg", "/first/p.jpg", false},
+		{"/private/p.jpg", "/second/p.jpg", false},
+	} {
+		s := newSpaceAtLevel(t, 5)
+		for _, dir := range []string{"/both", "/both/marked", "/both/marked by a member", "/first", "/second", "/private"} {
+			s.mkdir(dir)
+		}
+		s.mustApply(ann, s.putOp("/both/marked/.nomedia", "x"))
+		s.mustApply(bob, s.putOp("/both/marked by a member/.nomedia", "x"))
+		s.put(tt.from, "photo")
+		q := RewindRequest{Sharing: s.sharing(), Time: s.markLongBefore()}
+		q.Sharing.SharedExtensions = []string{".jpg"}
+		q.Sharing.Libraries = []SharedLibrary{
+			{Folders: []NodeID{s.stat("/both").Node, s.stat("/first").Node}, HasRootFiles: true},
+			{Names: []string{"both", "second"}},
+		}
+		s.mustApply(ann, s.moveOp(tt.from, tt.to))
+		s.mark()
+		withheld := s.rewind(q).Withheld
+		if stays := s.tree()[tt.to] == "photo"; stays != tt.isWithheld || (withheld.Moved.Count > 0) != tt.isWithheld {
+			t.Errorf("moved from %s to %s: the photo stays: %v, withheld: %+v", tt.from, tt.to, stays, withheld)
+		}
+	}
+}

@@ -9,9 +9,12 @@ import (
 // reader stands for people who can read a node because of one share. Two shares never count as
 // having the same readers.
 type reader struct {
-	share NodeID
-	sees  readerView
+	share   NodeID
+	library int // 1 for the first of [Sharing.Libraries], and 0 for any other share
+	sees    readerView
 }
+
+func (r reader) isOfLibrary() bool { return r.library > 0 }
 
 // readerView says what a reader sees inside the shared node.
 type readerView uint8
@@ -21,6 +24,7 @@ const (
 	seesUnconcealed            // not what [Sharing.ConcealedNames] matches
 	seesSharedTypes            // like seesUnconcealed, and only what [Sharing.SharedExtensions] matches
 	seesLibrary                // like seesSharedTypes, and nothing in a directory that is left out of Photos
+	seesRootFiles              // like seesSharedTypes, and nothing in the directories of the root
 )
 
 func containsAll(set, subset []reader) bool {
@@ -39,9 +43,9 @@ func (g *accessGuard) readersOf(n NodeID, s nodeState, ofDir []reader, hasShared
 		}
 	}
 	if g.isShared[n] || hasMembers(s.DeadProps) {
-		list = append(list, reader{n, seesEverything}, reader{n, seesUnconcealed})
+		list = append(list, reader{share: n, sees: seesEverything}, reader{share: n, sees: seesUnconcealed})
 	}
-	return g.withPartners(list, n, s, hasSharedType)
+	return g.withLibraryReaders(list, n, s, hasSharedType)
 }
 
 // hasReaders reports whether others can read the file e once it has the state s.
@@ -100,7 +104,7 @@ func (g *accessGuard) currentReadersOf(dir NodeID) []reader {
 	} else { // a node whose directory was purged may be restored to the root
 		list = g.readersOf(RootNodeID, nodeState{}, nil, true)
 		if len(g.SharedExtensions) > 0 {
-			list = append(list, reader{RootNodeID, seesSharedTypes})
+			list = append(list, reader{share: RootNodeID, sees: seesSharedTypes})
 		}
 	}
 	g.currentReaders[dir] = list
