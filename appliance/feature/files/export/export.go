@@ -10,7 +10,9 @@ package export
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"path"
@@ -86,10 +88,12 @@ func (s Space) List(ctx context.Context, dir, _ string) ([]Entry, error) {
 			userSidecars[stem] = true
 		}
 	}
-	return s.entries(ctx, slices.DeleteFunc(infos, s.omits), func(p string) bool {
+	entries, entriesErr := s.entries(ctx, slices.DeleteFunc(infos, s.omits), func(p string) bool {
 		p = strings.ToLower(p)
 		return userSidecars[p] || userSidecars[strings.TrimSuffix(p, path.Ext(p))]
 	})
+	entries, err = s.markIfLeftOut(ctx, dir, entries)
+	return entries, cmp.Or(entriesErr, err)
 }
 
 // OmitOthersHidden makes the photos that anyone other than user has hidden in an album unreadable.
@@ -171,6 +175,9 @@ func (s Space) annotations(i space.Info) photometa.Annotations {
 // Open implements [Tree].
 func (s Space) Open(ctx context.Context, p string, sidecar bool) (io.ReadCloser, int64, error) {
 	file, err := s.FS.Open(ctx, p)
+	if errors.Is(err, space.ErrNotFound) && !sidecar && s.isGeneratedMarker(ctx, p) {
+		return OpenBytes(nil)
+	}
 	if err != nil {
 		return nil, 0, err
 	} else if s.HiddenOwner != "" && s.omits(file.Info()) {

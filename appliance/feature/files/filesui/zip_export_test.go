@@ -2,6 +2,7 @@ package filesui
 
 import (
 	"context"
+	"errors"
 	"io"
 	"maps"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"redhen/appliance/feature/files/export"
 	"redhen/appliance/feature/imports/importer"
 	"redhen/appliance/feature/imports/importer/importertest"
+	"redhen/appliance/files/audience"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/download/zipstream"
 	"redhen/appliance/frontend/page"
@@ -131,6 +133,33 @@ func TestZip_ImportGivesAnEqualLibrary(t *testing.T) {
 	// Only "scan" is imported again, because the timeline does not show a file without an extension.
 	if again, err := importZip(t.Context(), ada, zip); err != nil || again.ImportedCount != 1 || again.MetadataUpdatedCount > 0 {
 		t.Errorf("importing the export into its own library: %+v, %v", again.Stats, err)
+	}
+}
+
+func TestZip_FolderStaysOutOfPhotosAfterAnImport(t *testing.T) {
+	w, b := newEnvWithBrowser(t)
+	ctx := t.Context()
+	ada, _ := w.Space(ctx, webtest.AccountID("ada"), "ada")
+	bert, _ := w.Space(ctx, webtest.AccountID("bert"), "bert")
+	testkit.Value(ada.EnsureFolder(ctx, "/Scans"))
+	shot := time.Date(2014, 7, 1, 12, 0, 0, 0, time.UTC)
+	for seed, path := range []string{"/Scans/passport.jpg", "/hen.jpg"} {
+		testkit.Value(ada.Put(ctx, path, strings.NewReader(string(importertest.FakeJPEG(seed, 100, shot))), space.PutOptions{}))
+	}
+	testkit.Value(ada.SetProps(ctx, "/Scans", map[string][]byte{audience.NotInPhotosProp: []byte("1")}, space.WriteOptions{}))
+
+	testkit.Value(importZip(ctx, bert, b.Fetch("/zip/ada/").Body))
+	for name, want := range map[string]string{"passport.jpg": "archived", "hen.jpg": ""} {
+		info := testkit.Value(bert.Stat(ctx, "/Photos/2014/07/"+name))
+		if got := string(info.Props[photometa.VisibilityProp]); got != want {
+			t.Errorf("the visibility of %s is %q, want %q", name, got, want)
+		}
+	}
+	// The command "redhen export" opens each file by its path.
+	for path, want := range map[string]error{"/Scans/.nomedia": nil, "/.nomedia": space.ErrNotFound} {
+		if _, size, err := (export.Space{FS: ada}).Open(ctx, path, false); size != 0 || !errors.Is(err, want) {
+			t.Errorf("opening %s gives %d bytes and %v, want %v", path, size, err, want)
+		}
 	}
 }
 

@@ -52,6 +52,7 @@ func (s *scanner) dedupeAndAssignPaths(ctx context.Context) error {
 	if err := s.markItemsAlreadyInStore(ctx, existingBySize); err != nil {
 		return err
 	}
+	s.archiveLeftOut()
 	s.resolveVisibility()
 	s.assignPaths(names)
 	return s.planUpdates(attachments)
@@ -113,6 +114,7 @@ func isPreferredDuplicate(a, b *mediaItem) bool {
 func (it *mediaItem) mergeDuplicate(duplicate *mediaItem) {
 	duplicate.state, it.isFromExport = stateDropped, it.isFromExport || duplicate.isFromExport
 	it.mergeDate(duplicate)
+	it.mergeLeftOut(duplicate)
 	it.attachments = append(it.attachments, duplicate.attachments...)
 	it.metadata.IsFavourite = it.metadata.IsFavourite || duplicate.metadata.IsFavourite
 	it.metadata.Caption, it.metadata.IsSidecarMissing = cmp.Or(it.metadata.Caption, duplicate.metadata.Caption), it.metadata.IsSidecarMissing && duplicate.metadata.IsSidecarMissing

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/imports/importer/sourcefs"
+	"redhen/appliance/files/audience"
 	"redhen/appliance/files/space"
 )
 
@@ -29,7 +30,7 @@ type spaceSource struct {
 func (s spaceSource) ReadDir(name string) (entries []fs.DirEntry, _ error) {
 	list, err := s.list(name)
 	for _, i := range list {
-		entries = append(entries, fs.FileInfoToDirEntry(spaceFileInfo{i}))
+		entries = append(entries, spaceDirEntry{fs.FileInfoToDirEntry(spaceFileInfo{i}), audience.NewPhotoFolder(i).IsSwitchedOff})
 	}
 	return entries, err
 }
@@ -45,6 +46,14 @@ func (s spaceSource) Open(name string) (fs.File, error) {
 	}
 	return spaceSourceFile{f}, nil
 }
+
+// spaceDirEntry implements [sourcefs.SwitchableFolder].
+type spaceDirEntry struct {
+	fs.DirEntry
+	isSwitchedOff bool
+}
+
+func (e spaceDirEntry) IsSwitchedOff() bool { return e.isSwitchedOff }
 
 type spaceSourceFile struct{ *space.File }
 

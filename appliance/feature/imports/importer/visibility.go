@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"slices"
 
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/photometa"
@@ -26,6 +27,27 @@ func (s *scanner) spreadVisibility() {
 			if it.fingerprint.Size > 0 && v > byContent[it.fingerprint] {
 				byContent[it.fingerprint], changed = v, true
 			}
+		}
+	}
+}
+
+// mergeLeftOut makes an item count as left out of Photos only if its duplicate does too, because people
+// often leave out a folder that repeats their library. A copy in an album follows its original.
+func (it *mediaItem) mergeLeftOut(duplicate *mediaItem) {
+	if it.isAlbumCopy == duplicate.isAlbumCopy {
+		it.IsLeftOut = it.IsLeftOut && duplicate.IsLeftOut
+	} else if it.isAlbumCopy {
+		it.IsLeftOut = duplicate.IsLeftOut
+	}
+}
+
+// archiveLeftOut archives the new shots that the source leaves out of Photos. In the month folders they
+// would otherwise appear in the timeline, and reach everybody with whom the user shares all photos.
+func (s *scanner) archiveLeftOut() {
+	isShownOrStored := func(it *mediaItem) bool { return !it.IsLeftOut || it.matchInStore != nil }
+	for _, it := range s.items {
+		if !slices.ContainsFunc(it.shot.files, isShownOrStored) {
+			it.metadata.Visibility = max(it.metadata.Visibility, photometa.Archived)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"redhen/appliance/feature/imports/importer/importertest"
+	"redhen/appliance/files/audience"
 	"redhen/appliance/files/space"
 	"redhen/appliance/i18n"
 	"redhen/appliance/media/photometa"
@@ -91,6 +92,34 @@ func TestImport_CopyOfOwnHiddenPhotoIsHidden(t *testing.T) {
 	h.setProp("/Old/a.jpg", photometa.VisibilityProp, []byte("hidden"))
 	h.runImport(Config{Source: NewSpaceSource(t.Context(), h.fs), SourcePaths: []string{"/Old"}, IsSourceInDestinationStore: true, DestinationStore: h.SpaceStore})
 	h.assertProp(photometa.VisibilityProp, map[string]string{"/Old/a.jpg": "hidden", "a.jpg": "hidden", reportPath: "hidden"})
+}
+
+func TestImport_ArchivesWhatTheSourceLeavesOutOfPhotos(t *testing.T) {
+	h := newTestEnv(t)
+	h.writeFile("/stored.jpg", fakePhoto(1, julyDay(1)))
+	for path, content := range map[string][]byte{
+		"/Old/.nomedia":                  nil,
+		"/Old/shown.jpg":                 fakePhoto(2, julyDay(1)),
+		"/Old/Off/Sub/off.jpg":           fakePhoto(3, julyDay(1)),
+		"/Old/Marked/.NoMedia":           nil,
+		"/Old/Marked/marked.jpg":         fakePhoto(4, julyDay(1)),
+		"/Old/Marked/2.jpg":              fakePhoto(2, julyDay(1)),
+		"/Old/Marked/1.jpg":              fakePhoto(1, julyDay(1)),
+		"/Old/Album/copy of off.jpg":     fakePhoto(3, julyDay(1)),
+		"/Old/Album/copy of off.jpg.xmp": photometa.Annotations{IsAlbumCopy: true, Caption: "scan"}.Sidecar(0, nil),
+		"/Old/1.zip": importertest.Zip(map[string][]byte{
+			".nomedia": nil, "top.jpg": fakePhoto(5, julyDay(1)), "a/.nomedia": nil, "a/b/zipped.jpg": fakePhoto(6, julyDay(1)),
+		}),
+	} {
+		h.writeFile(path, content)
+	}
+	h.setProp("/Old", audience.NotInPhotosProp, []byte("1"))
+	h.setProp("/Old/Off", audience.NotInPhotosProp, []byte("1"))
+	p := h.runImport(Config{Source: NewSpaceSource(t.Context(), h.fs), SourcePaths: []string{"/Old"}, IsSourceInDestinationStore: true, DestinationStore: h.SpaceStore})
+	h.assertProp(photometa.VisibilityProp, map[string]string{"off.jpg": "archived", "marked.jpg": "archived", "zipped.jpg": "archived"})
+	if p.ImportedCount != 5 || p.ArchivedCount != 3 {
+		t.Errorf("%d photos were imported and %d archived, want 5 and 3", p.ImportedCount, p.ArchivedCount)
+	}
 }
 
 func TestImport_HidesUploadsThatContainHiddenPhotos(t *testing.T) {

@@ -63,6 +63,9 @@ type File struct {
 	// Size is the uncompressed size in bytes.
 	Size    int64
 	ModTime time.Time
+	// IsLeftOut means that the file is in or below a folder that is left out of Photos. The folders
+	// that were passed to [Walk] do not count, and neither does the top of a zip file.
+	IsLeftOut bool
 
 	sourceName string      // name to pass to Source.Open: that of the file, or of the zip file that contains it
 	zipEntry   zipLocation // zero if the file is not in a zip file
@@ -100,7 +103,7 @@ type Visitor struct {
 // source. Metadata files that operating systems create for themselves are skipped without being
 // reported.
 func Walk(ctx context.Context, src Source, names []string, v Visitor) error {
-	w := walker{src, v}
+	w := walker{src: src, Visitor: v}
 	for _, name := range names {
 		displayPath := nameToUTF8(path.Base(name))
 		info, err := stat(src, name)
@@ -128,6 +131,8 @@ func stat(src Source, name string) (fs.FileInfo, error) {
 type walker struct {
 	src Source
 	Visitor
+	isBelowTop bool // the walk has entered a folder
+	isLeftOut  bool // see [File.IsLeftOut]
 }
 
 func (w walker) walkEntry(ctx context.Context, sourceName, displayPath string, e fs.DirEntry) error {
@@ -135,6 +140,7 @@ func (w walker) walkEntry(ctx context.Context, sourceName, displayPath string, e
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case e.IsDir():
+		w.isLeftOut = w.isLeftOut || w.isBelowTop && isSwitchedOff(e)
 		return w.walkFolder(ctx, sourceName, displayPath)
 	case !e.Type().IsRegular():
 		return w.OnSkip(displayPath, ErrNotRegularFile)
@@ -145,7 +151,7 @@ func (w walker) walkEntry(ctx context.Context, sourceName, displayPath string, e
 	if err != nil {
 		return w.OnSkip(displayPath, err)
 	}
-	f := File{Path: displayPath, Size: info.Size(), ModTime: info.ModTime(), sourceName: sourceName}
+	f := File{Path: displayPath, Size: info.Size(), ModTime: info.ModTime(), IsLeftOut: w.isLeftOut, sourceName: sourceName}
 	if IsZip(displayPath) {
 		return w.walkZip(ctx, f)
 	}
@@ -162,6 +168,8 @@ func (w walker) walkFolder(ctx context.Context, sourceName, displayPath string) 
 			return err
 		}
 	}
+	w.isLeftOut = w.isLeftOut || w.isBelowTop && slices.ContainsFunc(entries, isNoMediaFile)
+	w.isBelowTop = true
 	layout := exportlayout.Layout{}
 	for _, e := range entries {
 		layout.Observe(e.Name())

@@ -40,6 +40,7 @@ func (w walker) walkZip(ctx context.Context, archive File) error {
 	for _, name := range names {
 		filter.layout.Observe(name)
 	}
+	leftOut := findLeftOutFolders(names)
 	for i, name := range names {
 		if strings.HasSuffix(name, "/") {
 			continue
@@ -50,6 +51,7 @@ func (w walker) walkZip(ctx context.Context, archive File) error {
 			continue
 		}
 		f, err := fileFromZipEntry(archive, entries[i], name)
+		f.IsLeftOut = archive.IsLeftOut || leftOut.contain(name)
 		if err != nil {
 			err = w.OnSkip(f.Path, err)
 		} else {
