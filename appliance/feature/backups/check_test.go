@@ -3,6 +3,7 @@
 package backups_test
 
 import (
+	"os"
 	"testing"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/health/status"
 	"redhen/provision/testtier/testkit"
+	"redhen/raftnode/storage/chunk"
 )
 
 func TestBackupCheck_RunsAtTheBoxThatHasTheDirectory(t *testing.T) {
@@ -64,8 +66,51 @@ func TestBackup_RestoredTwinLeavesTheDirectoryToItsOriginal(t *testing.T) {
 			t.Error("a box does not report its twin")
 		}
 		dir.WantFiles(newest)
+		if backupstest.MustRun(t, mill).IsPruningHeld {
+			t.Error("a twin that has all its files holds pruning")
+		}
 		if other, _ := format.TwinOfNewest(testkit.Value(dir.Snapshots())); other.Sequence != 2 {
 			t.Errorf("a restore names backup %d as the twin's, want 2", other.Sequence)
+		}
+	})
+}
+
+func TestBackup_OriginalKeepsTheBackupsThatItsTwinIsFetching(t *testing.T) {
+	withDamageEnv(t, func(e damageEnv) {
+		t := e.t
+		photo := appliancetest.RandomBytes(200, 200_000)
+		e.mill.MustWrite("anna", "/photo", photo)
+		backupstest.MustRun(t, e.mill)
+		e.mill.Stop()
+		object := e.pathOfChunk(chunk.Sum(photo), e.dir.Path)
+		twin := backupstest.RestoreListsOntoStoppedBox(t, e.w, "twin", e.dir, "anna")
+		whileTwinIsFetching := func(fn func()) {
+			undo := hideFiles(t, object)
+			must(t, backupstest.BreakLikeALostDevice(object))
+			twin.Start()
+			e.w.WaitUntil("the twin has the directory", time.Minute, func() bool {
+				targets := backupsOf(twin).Targets()
+				return len(targets) == 1 && targets[0].Box == twin.ID() && !targets[0].History.LastBackup.IsZero()
+			})
+			fn()
+			twin.Stop()
+			must(t, os.Remove(object))
+			undo()
+		}
+		whileTwinIsFetching(func() { time.Sleep(time.Minute) })
+		e.mill.Start()
+		e.mill.WaitSettled()
+		backupstest.MustRun(t, e.mill)
+		e.mill.Stop()
+
+		whileTwinIsFetching(func() {
+			_, err := backupstest.RunAll(t, twin)
+			wantRefusalCode(t, err, "backup-shared")
+		})
+		e.mill.Start()
+		e.mill.WaitSettled()
+		if b := backupstest.MustRun(t, e.mill); !b.IsPruningHeld {
+			t.Errorf("the original may delete old backups: %s", b.Description)
 		}
 	})
 }

@@ -98,6 +98,11 @@ func (e damageEnv) lose(h chunk.Hash) (undo func()) {
 
 // loseFileChunk removes the object with a chunk of a file from the store below root.
 func (e damageEnv) loseFileChunk(h chunk.Hash, root string) {
+	must(e.t, os.Remove(e.pathOfChunk(h, root)))
+}
+
+// pathOfChunk returns the file that holds a chunk in the backup below root.
+func (e damageEnv) pathOfChunk(h chunk.Hash, root string) string {
 	b := backupstest.NewRestoration(e.t, e.dir, "").Backup
 	var object string
 	recorder := faultySource{b.Source, func(name format.Name) error {
@@ -105,7 +110,7 @@ func (e damageEnv) loseFileChunk(h chunk.Hash, root string) {
 		return nil
 	}}
 	testkit.Value(format.NewReader(recorder, b.Newest().Keys).Chunk(e.t.Context(), h))
-	must(e.t, os.Remove(filepath.Join(store.Find(root)[0], "objects", object[:2], object)))
+	return filepath.Join(store.Find(root)[0], "objects", object[:2], object)
 }
 
 func hideFiles(t *testing.T, paths ...string) (undo func()) {

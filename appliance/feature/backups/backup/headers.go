@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/backups/format"
+	"redhen/appliance/feature/backups/store"
 	"redhen/appliance/health/status"
 	"redhen/provision/roster"
 )
@@ -125,4 +126,16 @@ func (r *session) newestOfTwin(list []format.Snapshot) (format.Snapshot, bool) {
 func (r *session) yieldsTo(s format.Snapshot) bool {
 	_, isOriginal := r.roster().Box(r.cfg.SenderOf(s))
 	return isOriginal && r.cfg.Now().Sub(s.Time).Abs() < twinSilence
+}
+
+// holdPruningForRestore makes the original of this restored box keep all backups at their shared target,
+// if this box is still fetching files. The box makes no backup there that would keep those files, and the
+// original replaces any pins with its own.
+func (r *session) holdPruningForRestore() error {
+	dir, isLocal := r.target.(*store.Dir)
+	_, isRestoring := r.cfg.RestoreSource()
+	if !isLocal || !isRestoring {
+		return nil
+	}
+	return dir.SuspendPruning()
 }

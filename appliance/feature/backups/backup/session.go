@@ -198,7 +198,7 @@ func (r *session) tryCommit(ctx context.Context, checksRoom bool) (*format.Write
 	}
 	twin, hasTwin := r.newestOfTwin(earlier)
 	if hasTwin && r.yieldsTo(twin) {
-		return nil, r.refusal("shared", r.t)
+		return nil, cmp.Or(r.holdPruningForRestore(), r.refusal("shared", r.t))
 	}
 	r.job(r.t.ID, func(j *job) {
 		j.writer = nil // that of an earlier round holds all names
