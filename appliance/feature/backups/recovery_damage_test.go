@@ -67,7 +67,7 @@ func TestRecovery_BringsBackWhatADamagedListHasLost(t *testing.T) {
 		if !e.pruneAllButNewest(dir, lastBackup) {
 			t.Fatal("the last backup before the damage was pruned")
 		}
-		e.box.LoggedInBrowser("robin").Get("/").Submit("@recovery.button")
+		e.box.LoggedInBrowser("robin").Get("/").WantText("@recovery.with-deleted").Submit("@recovery.button")
 		if r := e.awaitOffer("robin", backupapi.RecoveryDone); r.Offers[0].Copied != 2 {
 			t.Errorf("the result is %+v", r)
 		}

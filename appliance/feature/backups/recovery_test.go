@@ -157,7 +157,7 @@ func TestRecovery_StatusDoesNotCallBackedUpChangesLost(t *testing.T) {
 		robin.Get("/circle").WantText("@fault.writes-stranded.lost.in-backup").WantNo("@fault.writes-stranded.lost")
 		e.takeOver("Oak Street")
 		e.awaitOffer("robin", backupapi.RecoveryOffered)
-		robin.Get("/circle/missing").Click("@recovery.look").WantText("@recovery.offered.one").Submit("@recovery.button")
+		robin.Get("/circle/missing").Click("@recovery.look").WantText("@recovery.offered.one").WantNo("@recovery.with-deleted").Submit("@recovery.button")
 		e.awaitOffer("robin", backupapi.RecoveryDone)
 		if got := testkit.Value(mill.TryRead(t.Context(), "robin", "/video")); !bytes.Equal(got, video) {
 			t.Errorf("the video has %d bytes", len(got))

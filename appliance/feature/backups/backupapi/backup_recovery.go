@@ -43,6 +43,9 @@ type RecoveryOffer struct {
 	Bytes      int64         `json:"bytes"`
 	// IsIncomplete means that the backup was incomplete, so it may have only some of the files.
 	IsIncomplete bool `json:"incomplete,omitempty"`
+	// MayHaveDeleted means that the circle cannot tell lost files from those that were deleted after the
+	// backup, so the offer may include such files.
+	MayHaveDeleted bool `json:"may_have_deleted,omitempty"`
 	// IsService means that the files belong to a service, and can only be extracted.
 	IsService bool `json:"service,omitempty"`
 	// Copied counts the files that are back. Renamed counts those of them that got a numbered name,

@@ -89,6 +89,7 @@ func DescribeOffer(tr *i18n.Translator, o backupapi.RecoveryOffer, zone *time.Lo
 	isOffered := o.State == backupapi.RecoveryOffered
 	add(isOffered && !o.IsIncomplete, "recovery.offered", o.Files)
 	add(isOffered && o.IsIncomplete, "recovery.offered-in-part", o.Files)
+	add(isOffered && o.MayHaveDeleted && !o.IsService, "recovery.with-deleted", 0)
 	add(isOffered && o.IsService, "recovery.service", 0)
 	add(o.State == backupapi.RecoveryRunning, "recovery.running", o.Copied)
 	add(o.State == backupapi.RecoveryDone, "recovery.done", o.Copied)
