@@ -104,7 +104,8 @@ func (q *request) renderNotFound() error {
 }
 
 // withCommitTimeout limits how long the handler fn waits for the circle to commit a change to its
-// replicated state. See [page.WithCommitTimeout].
+// replicated state. See [page.WithCommitTimeout]. It is not for a form that sets a password, because
+// hashing that can take a busy box all of the time. Package circle limits the commit that follows.
 func withCommitTimeout(fn pageHandler) pageHandler {
 	return func(q *request) error {
 		bounded := page.WithCommitTimeout(func(r *page.Request) error { return fn(&request{q.Server, r}) })

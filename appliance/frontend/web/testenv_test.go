@@ -97,6 +97,14 @@ type fakeNode struct {
 	catchUp      func() // if set, applies what the box has missed
 	// readSource, if set, returns the node that answers a read.
 	readSource func() *circlestatetest.Node
+	onPropose  func(context.Context) // may be nil
+}
+
+func (n *fakeNode) ProposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error) {
+	if n.onPropose != nil {
+		n.onPropose(ctx)
+	}
+	return n.Node.ProposeCommand(ctx, c)
 }
 
 func (n *fakeNode) ViewCircleState(fn func(circlestate.View) error) error {
