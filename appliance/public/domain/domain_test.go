@@ -342,3 +342,33 @@ func TestRFC2136Provider_SendsSignedUpdate(t *testing.T) {
 		t.Errorf("no server: %v", err)
 	}
 }
+
+func TestRFC2136_BlamesTheClockAndNotTheKey(t *testing.T) {
+	const secret = "c2VjcmV0IHNlY3JldCBzZWNyZXQgc2VjcmV0"
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	// A server whose clock differs answers like this; see RFC 8945, section 5.2.3.
+	refuseTime := func(w dns.ResponseWriter, r *dns.Msg) {
+		m := new(dns.Msg)
+		m.SetRcode(r, dns.RcodeNotAuth)
+		m.SetTsig("k.", dns.HmacSHA256, 300, int64(r.IsTsig().TimeSigned))
+		m.IsTsig().Error = dns.RcodeBadTime
+		w.WriteMsg(m)
+	}
+	srv := &dns.Server{
+		Listener:      l,
+		MsgAcceptFunc: func(dns.Header) dns.MsgAcceptAction { return dns.MsgAccept },
+		TsigSecret:    map[string]string{"k.": secret},
+		Handler:       dns.HandlerFunc(refuseTime),
+	}
+	go srv.ActivateAndServe() // stopped by Shutdown
+	defer srv.Shutdown()
+	s := Settings{Domain: "hens.example.org", DNSProvider: ProviderRFC2136, NameServer: l.Addr().String(), TSIGKeyName: "k", TSIGSecret: secret}
+	s.normalize()
+	err = (&rfc2136Provider{s}).Prepare(t.Context(), &s)
+	if e, _ := errors.AsType[*i18n.Error](toSettingError(s, err)); e.Key != "domain.clock" || errors.Is(err, ErrTokenRejected) {
+		t.Errorf("the error %v is explained as %q", err, e)
+	}
+}

@@ -23,6 +23,8 @@ var (
 	// ErrCreateNotPermitted means that the token may manage existing domains but may not create a
 	// new one.
 	ErrCreateNotPermitted = errors.New("domain: the token is not permitted to create domains")
+	// errClocksDiffer means that a name server accepts the TSIG key, but not the time of the signature.
+	errClocksDiffer = errors.New("domain: the clocks of the box and the name server differ")
 )
 
 // RateLimitError means that the provider has asked for a pause before the next request.
@@ -150,6 +152,8 @@ func (p *rfc2136Provider) sendUpdate(ctx context.Context, msg *dns.Msg) error {
 	c := &dns.Client{Net: "tcp", TsigSecret: map[string]string{key: p.settings.TSIGSecret}}
 	m, _, err := c.ExchangeContext(ctx, msg, p.settings.NameServer)
 	switch {
+	case m != nil && m.IsTsig() != nil && m.IsTsig().Error == dns.RcodeBadTime: // RFC 8945, section 5.2.3
+		return errClocksDiffer
 	case m != nil && (m.Rcode == dns.RcodeNotAuth || m.Rcode == dns.RcodeRefused):
 		return fmt.Errorf("%w: %s", ErrTokenRejected, dns.RcodeToString[m.Rcode])
 	case err != nil:

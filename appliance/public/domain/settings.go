@@ -256,6 +256,8 @@ func toSettingError(s Settings, err error) error {
 		return newSettingError("needs-invitation", "name", s.Domain)
 	case errors.Is(err, ErrCreateNotPermitted):
 		return newSettingError("may-not-take", "provider", s.ProviderName(), "name", s.Domain)
+	case errors.Is(err, errClocksDiffer):
+		return newSettingError("clock", "provider", s.ProviderName())
 	case errors.Is(err, ErrTokenRejected):
 		return newSettingError("refused", "provider", s.ProviderName())
 	case errors.Is(err, ErrDomainUnavailable):
