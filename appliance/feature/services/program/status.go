@@ -167,6 +167,9 @@ func warnings(tr *i18n.Translator, s hosting.BoxStatus) (list []string) {
 	if s.UpdateProblem != "" {
 		list = append(list, tr.Translate("program.update.failed")+" "+describeProblem(tr, s.UpdateProblem, 0))
 	}
+	if s.State == hosting.StateStarting && s.IsFailing {
+		list = append(list, tr.Translate("program.warning.failing"))
+	}
 	if s.SaveProblem != "" {
 		list = append(list, tr.Translate("program.warning.unsaved")+" "+describeProblem(tr, s.SaveProblem, 0))
 	}
