@@ -203,7 +203,9 @@ const renderProgress = (offline) => {
   const fraction = sum((item) => item.state ? item.size : item.sent ?? 0) / (sum((item) => item.size) || 1);
   progressBar.value = Math.min(1, fraction);
   const done = count((member) => member.state === "sent");
-  const text = offline ? messages.broken : messages.text.replace("{done}", done).replace("{all}", count(() => true)).replace("{percent}", Math.floor(100 * Math.min(1, fraction)));
+  const maxPercent = pendingItems().length ? 99 : 100; // the box has yet to store what was sent
+  const percent = Math.min(maxPercent, Math.floor(100 * fraction));
+  const text = offline ? messages.broken : messages.text.replace("{done}", done).replace("{all}", count(() => true)).replace("{percent}", percent);
   if (text !== shownText) progressText.textContent = shownText = text;
   if (offline || done !== announcedCount) announce(text);
   announcedCount = done;
@@ -216,6 +218,7 @@ const showResults = async () => {
   reporting = true;
   await withRetry(() => requestJSON("GET", `${uploadsURL}/${items.at(-1).id ?? "none"}`)).catch(() => {}); // wait until the box is reachable, or the browser would show an error page
   items.forEach((item) => { item.noted = true; });
+  savePendingNames();
   const resultForm = document.createElement("form");
   resultForm.method = "post";
   resultForm.action = items.at(-1).done;
@@ -241,6 +244,7 @@ const showResults = async () => {
 const finish = () => {
   clearTimeout(stallTimer);
   if (pageHidden || pendingNavigations || reporting || !items.length || waitingParts.length) return; // the next page reports the results
+  savePendingNames(); // a browser can close the tab without "pagehide", and the next would report the files as stopped
   const busy = document.activeElement?.matches("input:not([type=file]), textarea, select") || document.querySelector("details:is(.menu, .panel)[open], details.mkdir[open]");
   if (form?.dataset.done === items.at(-1).done && !busy) return showResults();
   const failed = expandBundles(items).filter((member) => member.state === "failed").map((member) => member.name);

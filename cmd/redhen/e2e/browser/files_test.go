@@ -83,6 +83,28 @@ func (p *phoneBrowser) acceptDialogs() {
 	}
 }
 
+// An upload is not at 100% before the box has stored it. Once it is complete, the next tab must not call
+// it stopped, even if the browser closes this one without any event.
+func TestUpload_IsNeitherDoneTooEarlyNorStoppedAfterwards(t *testing.T) {
+	p, box := newGridOwner(t)
+	p.navigate(box.URL() + "/files")
+	evalJS[bool](p, `(() => {
+		window.progressTexts = [];
+		const record = () => progressTexts.push(document.querySelector(".sending p")?.textContent);
+		new MutationObserver(record).observe(document.body, { subtree: true, childList: true });
+		document.querySelector("input[type=search]").focus(); // the page stays while the user is typing
+		return true;
+	})()`)
+	p.uploadFiles([]string{writeTextFile(t, "long.txt", strings.Repeat("hen ", 1<<19))})
+	p.waitForText("Upload complete.")
+	if evalJS[bool](p, `progressTexts.includes("0 of 1 uploaded (100%)")`) {
+		t.Error("the progress reached 100% before the file was uploaded")
+	}
+	if names := evalJS[string](p, `localStorage.getItem("redhen-chosen") ?? ""`); names != "" {
+		t.Errorf("the browser still lists unfinished uploads: %s", names)
+	}
+}
+
 func TestTextEditor_NeverLosesTypedText(t *testing.T) {
 	p, box := newGridOwner(t)
 	wantText := func(when string) {
