@@ -38,11 +38,13 @@ const (
 	maxBackoff = 16 * time.Minute
 
 	// After congestion, the window shrinks by yieldFactor at each loss, but not below minWindowLimit
-	// bytes. It then grows by yieldGrowth bytes more in each round trip than in the one before. That
-	// is much slower than TCP while losses are frequent, and still fills a line that has become free.
-	yieldFactor    = 0.7
-	minWindowLimit = 4000
-	yieldGrowth    = 2
+	// bytes. A loss within contendedRounds round trips of the one before it points to other traffic,
+	// and shrinks it by contendedYieldFactor. The window then grows with the cube of the time. That is
+	// much slower than TCP while losses are frequent, and still fills a line that has become free.
+	yieldFactor          = 0.7
+	contendedYieldFactor = 0.5
+	contendedRounds      = 60
+	minWindowLimit       = 4000
 )
 
 // sample describes the traffic of one round trip, or the sum of several.
@@ -124,13 +126,17 @@ func (d *lossDetector) observe(now time.Time, s sample) {
 }
 
 func (d *lossDetector) adjustWindowLimit(s sample) {
-	d.roundsSinceLoss++
+	d.roundsSinceLoss = min(d.roundsSinceLoss+1, 10*contendedRounds) // bounds the growth per round trip
 	switch {
 	case s.lossEvents > 0 && d.roundsSinceLoss > 2: // one overflow can span two samples
-		d.windowLimit = max(int(yieldFactor*float64(d.windowLimit)), minWindowLimit)
+		factor := yieldFactor
+		if d.roundsSinceLoss < contendedRounds {
+			factor = contendedYieldFactor
+		}
+		d.windowLimit = max(int(factor*float64(d.windowLimit)), minWindowLimit)
 		d.roundsSinceLoss = 0
 	case s.bytes > d.windowLimit*3/4: // an unused window does not grow
-		d.windowLimit += yieldGrowth * d.roundsSinceLoss
+		d.windowLimit += d.roundsSinceLoss * d.roundsSinceLoss / contendedRounds
 		d.peakWindow = max(d.peakWindow, min(d.windowLimit, s.bytes))
 	}
 }
