@@ -232,9 +232,14 @@ func (a *Authenticator) isTrustedIssuer(box roster.Box, c sessionClaims, now tim
 	case roster.StatusSplitOff, roster.StatusStolen:
 		return box.ID == a.cfg.BoxKey.BoxID()
 	case roster.StatusLost:
-		return c.Issued < box.LeftAt && now.Before(time.UnixMilli(box.LeftAt).Add(lostBoxGracePeriod))
+		return c.Issued < box.LeftAt && isInGracePeriod(box, now)
 	}
 	return false
+}
+
+// isInGracePeriod reports whether the sessions that a lost box has issued are still valid.
+func isInGracePeriod(lost roster.Box, now time.Time) bool {
+	return now.Before(time.UnixMilli(lost.LeftAt).Add(lostBoxGracePeriod))
 }
 
 // RenewSession verifies a token and returns a new token for the same session, signed by this box.

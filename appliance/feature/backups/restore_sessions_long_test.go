@@ -34,3 +34,26 @@ func TestRestore_NewPasswordRevivesNoSession(t *testing.T) {
 		}
 	})
 }
+
+// Robin logs out everywhere after the last backup, and logs in at a computer that he then loses.
+func TestRestore_LoggingOutEverywhereRevivesNoSession(t *testing.T) {
+	withBrowseEnv(t, func(e browseEnv) {
+		t, ctx := e.t, e.t.Context()
+		dir := backupstest.AddDirectory(t, e.box)
+		e.backUp()
+		must(t, e.box.Circle().EndSessions(ctx, "robin"))
+		lost := e.box.LoggedInBrowser("robin")
+		appliancetest.DestroyAll(e.Env)
+		time.Sleep(time.Hour)
+
+		restored := backupstest.RestoreOntoNewBox(t, e.Env, "new", dir, backupstest.AsKeeper("anna"))
+		lost.TargetBox = restored
+		must(t, restored.Circle().EndSessions(ctx, "robin"))
+		if lost.Get("/me").FinalPath == "/me" {
+			t.Error("logging out has made an earlier session valid again")
+		}
+		if restored.LoggedInBrowser("robin").Get("/me").FinalPath != "/me" {
+			t.Error("Robin cannot log in again")
+		}
+	})
+}
