@@ -86,3 +86,20 @@ func TestFreeUpSpace_NoDateAfterTheFilesHaveStartedAgain(t *testing.T) {
 		wantReviewAfterLoss(phone)
 	})
 }
+
+// The log no longer says whether files were lost since the phone was connected.
+func TestFreeUpSpace_NoDateOnceTheEventLogHasForgotten(t *testing.T) {
+	appliancetest.WithWebCircle(t, testFeatures, []string{"ada", "bert"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		robin := boxes[0].LoggedInBrowser("robin")
+		phone := appliancetest.ConnectPhoneOnPage(v.T, robin)
+		phone.Send(http.MethodPut, "new.jpg", appliancetest.PhotoTaken(2, appliancetest.JulyOf(1997))).WantStatus(http.StatusCreated)
+		time.Sleep(time.Minute)
+		phone.WantDate(robin, "1997-07-09")
+		event := circlestate.Event{Type: "password-reset", Attrs: map[string]string{"name": "ada"}}
+		for range circlestate.MaxEvents {
+			testkit.Value(boxes[0].RaftNode().ProposeCommand(v.T.Context(), circlestate.Command{LogEvent: &event}))
+		}
+		phone.WantDate(robin, "").WantText("@devices.review.unrecorded").Submit("@devices.review.done")
+		phone.WantDate(robin, "1997-07-09")
+	})
+}

@@ -7,19 +7,38 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// restartedEventType is the type of the event that says that a user's files have started again empty.
-const restartedEventType = "files-anew"
+// The types of the events that say that a user's files or an album have started again empty. They name
+// only an owner, whose name can change.
+const (
+	filesRestartedEvent = "files-anew"
+	albumRestartedEvent = "album-anew"
+)
+
+// lossLog is what the event log says about lost files. Its times are in Unix milliseconds.
+type lossLog struct {
+	lostAt map[ident.ShardID]int64 // when each space has last lost files
+	// startsAt is the time of the oldest event if the log may have dropped earlier ones, or else zero.
+	startsAt int64
+}
 
 // addLosses marks the checks of the devices whose photos may be among files that the circle has lost.
 func (t *Tracker) addLosses(acc circlestate.Account, devices []Status, checks []Check) error {
-	lostAt, err := t.lastLosses(acc)
+	var losses lossLog
+	err := t.cfg.ViewCircleState(func(v circlestate.View) error {
+		losses = readLossLog(v)
+		return nil
+	})
 	if err != nil {
 		return err
 	}
 	for i, s := range devices {
 		c := &checks[i]
 		since := max(t.Settings(acc.ID, s.ID).ReviewedAt, s.createdAt)
-		for id, at := range lostAt {
+		if losses.startsAt > since {
+			c.HasUnrecordedPast = true
+			c.Until = max(c.Until, losses.startsAt)
+		}
+		for id, at := range losses.lostAt {
 			if at > since && slices.Contains(c.Spaces, id) {
 				c.HasLostFiles = true
 				c.Until = max(c.Until, at)
@@ -29,19 +48,30 @@ func (t *Tracker) addLosses(acc circlestate.Account, devices []Status, checks []
 	return nil
 }
 
-// lastLosses returns when each space has last lost files, in Unix milliseconds, as far as the event log
-// tells. It covers all damaged lists, and the restarts of the user's own space.
-func (t *Tracker) lastLosses(acc circlestate.Account) (map[ident.ShardID]int64, error) {
-	lostAt := map[ident.ShardID]int64{}
-	err := t.cfg.ViewCircleState(func(v circlestate.View) error {
-		for _, e := range v.Events(circlestate.MaxEvents) {
-			if loss, isLoss := e.AsDataLossEvent(); isLoss {
-				lostAt[loss.Space] = max(lostAt[loss.Space], e.Time)
-			} else if e.Type == restartedEventType && e.Attrs["name"] == acc.LoginName {
-				lostAt[acc.PersonalSpace] = max(lostAt[acc.PersonalSpace], e.Time)
-			}
+// readLossLog finds the damaged lists and the restarts. For a space that has ever started again, the
+// latest restart of any space of its kind counts.
+func readLossLog(v circlestate.View) lossLog {
+	losses := lossLog{lostAt: map[ident.ShardID]int64{}}
+	lastOfType := map[string]int64{}
+	events := v.Events(circlestate.MaxEvents)
+	for _, e := range events {
+		lastOfType[e.Type] = max(lastOfType[e.Type], e.Time)
+		if loss, isLoss := e.AsDataLossEvent(); isLoss {
+			losses.lostAt[loss.Space] = max(losses.lostAt[loss.Space], e.Time)
 		}
-		return nil
-	})
-	return lostAt, err
+	}
+	if len(events) == circlestate.MaxEvents {
+		losses.startsAt = events[len(events)-1].Time
+	}
+	for _, sp := range v.Spaces() {
+		if placement, _ := v.Placement(sp.ID); placement.LastResetEra == 0 {
+			continue
+		}
+		restart := albumRestartedEvent
+		if v.IsPersonalSpace(sp) {
+			restart = filesRestartedEvent
+		}
+		losses.lostAt[sp.ID] = max(losses.lostAt[sp.ID], lastOfType[restart])
+	}
+	return losses
 }
