@@ -27,6 +27,8 @@ type loader struct {
 	remembered map[string]string // the variables of the installed program's compose file
 	// definitions has the top-level services, volumes, networks, secrets and configs of all files.
 	definitions map[string][]*node
+	// loosePaths has the path that each file stands for which was uploaded without its folder.
+	loosePaths map[string]string
 	// settingBytes is the size of the files whose content has become a setting.
 	settingBytes int
 
@@ -47,6 +49,7 @@ func Load(files Files, o Options) *Project {
 		options:     o,
 		remembered:  map[string]string{},
 		definitions: map[string][]*node{},
+		loosePaths:  map[string]string{},
 		marksLeft:   maxValues,
 		valuesLeft:  maxValues,
 		bytesLeft:   maxTextBytes,
@@ -172,6 +175,25 @@ func (l *loader) resolvePath(dir, typed string) (name string, isInside bool) {
 	}
 	if loose, _ := l.files.Stat(path.Base(name)); loose.IsLoose {
 		return path.Base(name), true
+	}
+	return name, true
+}
+
+// resolveForContainer is like resolvePath for a path that gives a container data or settings. It reports
+// a problem if one uploaded file would stand in for two paths, such as db/.env and web/.env.
+func (l *loader) resolveForContainer(at *node, typed string) (name string, isInside bool) {
+	name, isInside = l.resolvePath(at.scope.dir, typed)
+	if !isInside {
+		return name, false
+	}
+	if info, _ := l.files.Stat(name); !info.IsLoose {
+		return name, true
+	}
+	wanted := path.Join(at.scope.dir, strings.ReplaceAll(typed, `\`, "/"))
+	if earlier, isTaken := l.loosePaths[name]; !isTaken {
+		l.loosePaths[name] = wanted
+	} else if earlier != wanted {
+		l.AddProblem(at.Position, "compose.problem.same-name", "file", name, "first", earlier, "second", wanted)
 	}
 	return name, true
 }

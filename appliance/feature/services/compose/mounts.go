@@ -219,7 +219,7 @@ func (l *loader) isSystemMount(spec mountSpec) bool {
 }
 
 func (l *loader) addBindMount(c *container, m mount, spec mountSpec) {
-	name, isInside := l.resolvePath(spec.at.scope.dir, spec.from)
+	name, isInside := l.resolveForContainer(spec.at, spec.from)
 	m.source = source{sourceOutside, name}
 	if isInside {
 		m.source.kind = sourceInside
@@ -371,7 +371,7 @@ func (l *loader) addDefinedFile(c *container, f circlestate.File, definition *no
 	file, variable, content := definition.field("file"), definition.field("environment"), definition.field("content")
 	switch {
 	case file != nil:
-		name, isInside := l.resolvePath(file.scope.dir, l.text(file))
+		name, isInside := l.resolveForContainer(file, l.text(file))
 		m := mount{at: file.Position}
 		m.Target = f.Target
 		if (!isInside || !l.exists(name)) && l.keepInstalledFile(c, m) {

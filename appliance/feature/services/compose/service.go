@@ -237,7 +237,7 @@ func (l *loader) readEnvFiles(c *container, list *node) {
 				"format":   func(n *node) { isRaw = l.matching(n, rawFormat) != "" },
 			})
 		}
-		name, isInside := l.resolvePath(file.scope.dir, l.text(file))
+		name, isInside := l.resolveForContainer(file, l.text(file))
 		if !isRequired && (!isInside || !l.exists(name)) {
 			l.AddNote(file.Position, "compose.note.optional-file", "file", name)
 			continue
