@@ -148,6 +148,7 @@ func TestBackupFetch_SharesNoPhoto(t *testing.T) {
 		}
 
 		must(t, albumsOf(e.box).ShareLibrary(ctx, robin.Account(), e.files("anna").Account(), time.Time{}))
+		e.box.LoggedInBrowser("robin").Get("/backups/fetch").WantText("@fetch.left-out").WantNo("@fetch.shared")
 		if f := e.fetchPath("robin", "/"); f.Files != 5 {
 			t.Fatalf("the fetch has ended with %+v", f)
 		}

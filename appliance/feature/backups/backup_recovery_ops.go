@@ -6,6 +6,7 @@ import (
 
 	"redhen/appliance/circle"
 	"redhen/appliance/core"
+	"redhen/appliance/feature/albums"
 	"redhen/appliance/feature/backups/backupapi"
 	"redhen/appliance/feature/backups/fetchui"
 	"redhen/appliance/feature/backups/lostfiles"
@@ -15,18 +16,19 @@ import (
 )
 
 // addRecovery offers owners the files that the circle has lost and a backup has.
-func (m *Module) addRecovery() {
+func (m *Module) addRecovery(album *albums.Module) {
 	c := m.core
 	m.recovery = lostfiles.New(lostfiles.Config{
-		Box:           c.BoxID,
-		Node:          c.Node,
-		Vault:         c.Vault,
-		Backups:       m.Service,
-		Spaces:        &c.Spaces,
-		TempPath:      tempPath(c, "recovery"),
-		RestoredAt:    func() time.Time { return rebuild.Records{Vault: c.Vault}.Get().RestoredAt },
-		DescribeError: describeError,
-		Logger:        c.Log,
+		Box:            c.BoxID,
+		Node:           c.Node,
+		Vault:          c.Vault,
+		Backups:        m.Service,
+		Spaces:         &c.Spaces,
+		MayBeWithdrawn: album.Albums.MayBeWithdrawn,
+		TempPath:       tempPath(c, "recovery"),
+		RestoredAt:     func() time.Time { return rebuild.Records{Vault: c.Vault}.Get().RestoredAt },
+		DescribeError:  describeError,
+		Logger:         c.Log,
 	})
 	m.Operations = append(m.Operations, BackupRecoveries{Circle: c.Circle, Manager: m.recovery}.Operations()...)
 	m.Pages = append(m.Pages, c.PagesWithKey(fetchui.RecoveryPages{Report: m.recovery.Report, LocalTime: c.LocalTime})...)

@@ -60,7 +60,7 @@ func New(c *core.Core, options Options, album *albums.Module, library *photolib.
 	m.Service.IncludePreviews(library)
 	library.UseBackup(restoredPreviews{service: m.Service, records: rebuild.Records{Vault: c.Vault}})
 	m.addFetches(album.Albums.IsWithheldInBackup)
-	m.addRecovery()
+	m.addRecovery(album)
 
 	operations := Backups{Circle: c.Circle, Service: m.Service}
 	m.Operations = slices.Concat(
@@ -159,6 +159,7 @@ func (m *Module) addFetches(isWithheld browse.WithheldFunc) {
 	browser := browse.New(m.Service, isWithheld)
 	pages := fetchui.Pages{
 		OpenFile:    browser.Open,
+		FormatLevel: c.Node.CircleFormatLevel,
 		HasBackups:  fetcher.HasBackups,
 		LocalTime:   c.LocalTime,
 		LastRestore: rebuild.Records{Vault: c.Vault}.Get,

@@ -240,7 +240,7 @@ func (e browseEnv) loseSpacesOfRobin() {
 	robin := appliancetest.MustAccountID(e.t, e.box, "robin")
 	e.WaitUntil("no copy is left", 10*time.Minute, func() bool {
 		return circlestate.Read(e.box.RaftNode(), func(v circlestate.View) bool {
-			return !slices.ContainsFunc(v.SpacesOf(robin), func(sp circlestate.Space) bool { return !v.IsSpaceLost(sp.ID) })
+			return !slices.ContainsFunc(v.SpacesOf(robin), func(sp circlestate.Space) bool { return sp.OwnerID == robin && !v.IsSpaceLost(sp.ID) })
 		})
 	})
 	time.Sleep(time.Minute)

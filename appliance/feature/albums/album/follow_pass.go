@@ -19,6 +19,9 @@ import (
 const (
 	// moveGracePeriod is how long a client may take to move a file by uploading and deleting it.
 	moveGracePeriod = 5 * time.Minute
+	// lostSearchInterval limits how often a user's files are searched for an original that the circle
+	// has lost. It may return as a new file, from a backup or a phone.
+	lostSearchInterval = time.Minute
 	// albumReadTimeout limits how long an unreachable album delays the others.
 	albumReadTimeout = 5 * time.Second
 )
@@ -40,6 +43,7 @@ type indexedCopy struct {
 	// folder holds the original. The copy was up to date when the folder had folderDigest.
 	folder       string
 	folderDigest catalog.Digest
+	searchedAt   time.Time // when the lost original was last searched for; zero unless it is lost
 }
 
 // followPass is one comparison of a user's copies with their originals.
@@ -47,11 +51,12 @@ type followPass struct {
 	*ownerFollower
 	onlyHides bool
 
-	folderDigests map[string]catalog.Digest // each is read before the originals in its folder
-	ownFiles      map[int64][]string        // the paths of the user's files by size; read on demand
-	trash         *trashIndex               // read on demand
-	albumChanges  []<-chan struct{}
-	hasYoungFiles bool // a later pass must look for the original of a new file
+	folderDigests  map[string]catalog.Digest // each is read before the originals in its folder
+	ownFiles       map[int64][]string        // the paths of the user's files by size; read on demand
+	searchedDigest catalog.Digest            // of the user's root folder before ownFiles was read
+	trash          *trashIndex               // read on demand
+	albumChanges   []<-chan struct{}
+	needsLaterPass bool // a later pass must look for the original of a new file, or for a lost one
 }
 
 // followedAlbum is an album during a pass.
@@ -155,6 +160,11 @@ func (p *followPass) isCurrent(ctx context.Context, c *indexedCopy) bool {
 	if digest != (catalog.Digest{}) && digest == c.folderDigest {
 		return true
 	}
+	if !c.searchedAt.IsZero() {
+		isSearchDue := p.Now().Sub(c.searchedAt).Abs() >= lostSearchInterval
+		p.needsLaterPass = p.needsLaterPass || !isSearchDue
+		return !isSearchDue
+	}
 	src, err := p.own.Locate(ctx, c.node)
 	if ignoreNotFound(err) != nil || sourceState(src) != c.srcState {
 		return false
@@ -209,6 +219,10 @@ func (p *followPass) compare(ctx context.Context, a followedAlbum, file space.In
 	if len(props) == 0 && (!mayBeMoving || located.IsDir || !didExist && p.Now().Sub(file.CreatedAt) > moveGracePeriod) {
 		c.node, c.srcState = o.node(), sourceState(located)
 		c.folder, _ = space.Split(cmp.Or(located.Path, "/")) // a missing original can return anywhere
+		if mayBeMoving && !located.IsDir {
+			c.searchedAt = p.Now()
+			c.folderDigest = p.searchedDigest
+		}
 	}
 	if p.onlyHides && !photometa.IsHidden(props) {
 		return nil, nil
@@ -233,7 +247,8 @@ func (p *followPass) changesFrom(src space.Info, a followedAlbum, file space.Inf
 	}
 	if next.IsHidden || o.IsHidden || photometa.IsOriginalDeleted(file.Props) {
 		var visibility []byte
-		if next.IsHidden {
+		// A file that takes the place of a hidden original is not the user's decision to show the photo.
+		if next.IsHidden || o.IsHidden && next.Node != o.Node {
 			visibility = photometa.FormatVisibility(photometa.Hidden)
 		}
 		if !bytes.Equal(visibility, file.Props[photometa.VisibilityProp]) {
@@ -254,7 +269,7 @@ func (p *followPass) matchOriginal(ctx context.Context, a followedAlbum, file sp
 		return nil, nil
 	}
 	if file.CreatedAt.After(p.startedAt) && p.Now().Sub(file.CreatedAt) < moveGracePeriod {
-		p.hasYoungFiles = true
+		p.needsLaterPass = true
 		return nil, nil
 	}
 	src, ok, err := p.findIdentical(ctx, a, file, file.CreatedAt)
@@ -273,6 +288,7 @@ func (p *followPass) matchOriginal(ctx context.Context, a followedAlbum, file sp
 // existedAt, unless that is zero.
 func (p *followPass) findIdentical(ctx context.Context, a followedAlbum, file space.Info, existedAt time.Time) (space.Info, bool, error) {
 	if p.ownFiles == nil {
+		p.searchedDigest = p.folderDigest(ctx, "/")
 		bySize := map[int64][]string{}
 		if err := walkFiles(ctx, p.own, "/", func(info space.Info) { bySize[info.Size] = append(bySize[info.Size], info.Path) }); err != nil {
 			return space.Info{}, false, err

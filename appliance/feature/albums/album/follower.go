@@ -149,7 +149,7 @@ func (f *ownerFollower) run(ctx context.Context) {
 		case err != nil && ctx.Err() == nil:
 			f.Logger.Debug("cannot update the copies in albums", "space", f.ownSpace.ID, "err", err)
 			delay, retryDelay = retryDelay, min(2*retryDelay, maxRetryDelay)
-		case wasChanged && len(f.albums) > 0 || p.hasYoungFiles:
+		case wasChanged && len(f.albums) > 0 || p.needsLaterPass:
 			delay, retryDelay = recheckDelay, time.Second
 		}
 		select {

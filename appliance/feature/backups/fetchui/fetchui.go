@@ -11,6 +11,7 @@ import (
 	"redhen/appliance/feature/backups/backupapi"
 	"redhen/appliance/feature/backups/browse"
 	"redhen/appliance/feature/backups/rebuild"
+	"redhen/appliance/files/audience"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/i18n"
@@ -30,6 +31,7 @@ const (
 // Pages serves the pages for the files in the backups. All fields are required.
 type Pages struct {
 	HasBackups  func() bool
+	FormatLevel func() uint64    // of the circle
 	LocalTime   func() time.Time // in the box's time zone
 	LastRestore func() rebuild.Record
 	OpenFile    func(context.Context, ident.AccountID, backupapi.BackupItem) (*browse.File, error)
@@ -93,6 +95,7 @@ func (p Pages) render(q *page.Request, f *page.Form) error {
 		return err
 	}
 	v.ShowsFetch = v.Fetch.IsRunning || at == location{} || q.R.URL.Query().Has("fetched")
+	v.CanLeaveOut = p.FormatLevel() >= audience.NotInPhotosMinFormatLevel
 	return q.Render("fetch", page.Page{
 		Title:           q.Translate("fetch.title"),
 		ActiveTab:       "more",

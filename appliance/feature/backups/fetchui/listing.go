@@ -30,6 +30,8 @@ type listingView struct {
 
 	Fetch      fetchView
 	ShowsFetch bool
+	// CanLeaveOut means that all boxes support leaving a folder out of Photos.
+	CanLeaveOut bool
 }
 
 type link struct{ URL, Label string }

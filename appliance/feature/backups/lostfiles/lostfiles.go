@@ -28,6 +28,7 @@ import (
 	"redhen/provision/roster"
 	"redhen/provision/sleep"
 	"redhen/raftnode"
+	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/network/backlog"
 )
@@ -49,6 +50,9 @@ type Config struct {
 	Vault   *vault.Vault
 	Backups *backup.Service
 	Spaces  *spaceprovider.Provider
+	// MayBeWithdrawn reports whether a lost file of a space must stay away, because it is a copy of a
+	// photo whose owner may have taken it back.
+	MayBeWithdrawn func(ident.ShardID, catalog.Entry) bool
 	// TempPath is a file for a decrypted state.
 	TempPath string
 	// RestoredAt returns when the circle was last restored from a backup, or zero.

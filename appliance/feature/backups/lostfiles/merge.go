@@ -173,6 +173,7 @@ func (g *merger) mergeSnapshot(ctx context.Context, l loss, s format.Snapshot, o
 	g.absentDirs = map[string]*absentDir{}
 	copies, copyCtx := errgroup.WithContext(ctx)
 	copies.SetLimit(parallelFiles)
+	var reacted []reactedFile
 	err := g.compare(copyCtx, g.archive, l, s, g.offer.Space, func(c comparison) error {
 		c.onPresent = func() { g.present++ }
 		if root, err := c.saved.Stat(""); err == nil && c.isRestarted {
@@ -190,11 +191,17 @@ func (g *merger) mergeSnapshot(ctx context.Context, l loss, s format.Snapshot, o
 			}
 			if !ch.entry.IsDir {
 				copies.Go(func() error { return g.copy(copyCtx, ch, only == nil) })
+			} else if file, ok := c.reactedFileOf(ch.path); ok {
+				reacted = append(reacted, file)
 			}
 		}
 		return nil
 	})
-	return cmp.Or(copies.Wait(), err)
+	err = cmp.Or(copies.Wait(), err)
+	for i := 0; i < len(reacted) && err == nil; i++ {
+		err = reacted[i].moveReactions(ctx, g.filesAs(""))
+	}
+	return err
 }
 
 // filesAs returns the space, for writes in the name of an author. A guest's files count as the owner's.
