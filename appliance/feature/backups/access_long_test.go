@@ -204,6 +204,7 @@ func TestRecovery_SharesNothingThatWasPrivateInTheBackup(t *testing.T) {
 		viewer := circlestate.SpaceMember{Account: anna, Permission: circlestate.PermissionView}
 		testkit.Value(albumsOf(mill.box).ShareFolder(ctx, robin, "/Shared", []circlestate.SpaceMember{viewer}))
 		must(t, albumsOf(mill.box).ShareLibrary(ctx, robin, anna, time.Time{}))
+		oak.box.Core().Vault.WaitUntilSecretShared(ctx) // Mill needs it to add the disk later
 		v.WaitSettled()
 		mill.box.Stop()
 		time.Sleep(time.Minute)

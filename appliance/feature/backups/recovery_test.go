@@ -59,6 +59,7 @@ func TestRecovery_MergesLostChangesWithoutReplacingNewerWork(t *testing.T) {
 		for _, path := range []string{"/docs/edited", "/docs/both", "/docs/deleted later", "/untouched"} {
 			mill.write("robin", path, "old")
 		}
+		oak.box.Core().Vault.WaitUntilSecretShared(ctx) // Mill needs it to add the disk later
 		v.WaitSettled()
 		mill.box.Stop()
 		time.Sleep(time.Minute)
