@@ -4,8 +4,13 @@ package appliancetest_test
 
 import (
 	"bytes"
+	"context"
+	"net"
 	"net/http"
 	"os"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,6 +25,7 @@ import (
 	"redhen/appliance/feature/services/image"
 	"redhen/appliance/feature/services/image/imagetest"
 	"redhen/appliance/feature/services/service"
+	"redhen/board/container"
 	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -90,6 +96,69 @@ func testProgramAfterRestore(t *testing.T, imageBytes, dataBytes int) {
 		waitUntilRunning()
 		if b.NewBrowser().Do("GET", "/~notes/diary", nil).WantStatus(http.StatusOK).Body != string(data) {
 			t.Error("the program has other data")
+		}
+	})
+}
+
+// databaseCompose has a side container with its own image, data folder, secret variable and secret file.
+const databaseCompose = `services:
+  web:
+    image: test:v1
+    ports: ["8000:80"]
+    depends_on: [db]
+  db:
+    image: test:v11
+    environment: {POSTGRES_PASSWORD: "${DB_PASSWORD:?}"}
+    secrets: [key]
+    volumes: ["./rows:/rows"]
+secrets:
+  key: {file: ./key.txt}
+`
+
+func TestRestore_KeepsTheSideContainersOfAComposeProgram(t *testing.T) {
+	var database atomic.Pointer[container.Spec]
+	program := func(ctx context.Context, spec container.Spec, l net.Listener, dial func(int) (net.Conn, error)) error {
+		if spec.Name == "db" {
+			database.Store(&spec)
+		}
+		return hostingtest.Files(ctx, spec, l, dial)
+	}
+	machines := map[string]*hosting.Machine{}
+	for _, name := range []string{"mill", "new"} {
+		machines[name] = hostingtest.NewMachine(t, "amd64", program)
+	}
+	imageOf := func(name string, seed byte) imagetest.Image {
+		layer := imagetest.Files(t, map[string]string{name: string(appliancetest.RandomBytes(seed, 100_000))})
+		return imagetest.New(t, "amd64", imagetest.Config{Entrypoint: []string{"/" + name}}, layer)
+	}
+	images := string(imagetest.Archive(t, imageOf("web", 1), imageOf("db", 2)))
+	rows := string(appliancetest.RandomBytes(3, 100_000))
+	files := string(imagetest.Files(t, map[string]string{"rows/table": rows, "key.txt": "sesame77"}))
+	synctest.Test(t, func(t *testing.T) {
+		w := newSimulation(t, appliancetest.Config{EnableWebUI: true, Features: func(b *appliancetest.Box) core.FeatureList {
+			return appliance.Features(appliance.Options{Services: services.Options{Machine: machines[b.Name]}})
+		}})
+		mill := appliancetest.StartBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", w.Net.AddMachine())
+		anna := mill.LoggedInBrowser("anna")
+		asked := anna.PostMultipart("/programs/compose", "service", "notes", "compose", databaseCompose,
+			"files=images.tar", images, "files=notes.tar", files)
+		preview := asked.Submit("@compose.continue", "service", "notes", "variable-DB_PASSWORD", "hunter22")
+		preview.Submit("@program.install.button", "service", "notes", "disk", "64 MB")
+		anna.WaitForText("/services/notes/progress", "@hosting.ask|service=notes")
+		allowNotes(t, w, mill)()
+		dir := backupstest.AddDirectory(t, mill)
+		backupstest.MustRun(t, mill)
+		appliancetest.DestroyAll(w)
+
+		database.Store(nil)
+		allowNotes(t, w, backupstest.RestoreOntoNewBox(t, w, "new", dir, backupstest.AsKeeper("anna")))()
+		w.WaitUntil("the database runs", time.Minute, func() bool { return database.Load() != nil })
+		spec := database.Load()
+		if !slices.Contains(spec.Env, "POSTGRES_PASSWORD=hunter22") || len(spec.Files) != 1 || spec.Files[0].Content != "sesame77" {
+			t.Errorf("the database has the variables %q and the files %+v", spec.Env, spec.Files)
+		}
+		if got, err := os.ReadFile(filepath.Join(spec.Volumes["/rows"], "table")); string(got) != rows {
+			t.Errorf("the database has %d bytes of other data: %v", len(got), err)
 		}
 	})
 }
