@@ -14,6 +14,7 @@ import (
 	"redhen/appliance/feature/buckets"
 	"redhen/appliance/feature/files/export"
 	"redhen/appliance/feature/services/composeexport"
+	"redhen/appliance/feature/services/hosting"
 	"redhen/appliance/feature/services/image"
 	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/snapshot"
@@ -89,18 +90,39 @@ func (t programTree) stores(ctx context.Context) ([]service.SetAsideData, error)
 	return slices.Insert(aside, 0, service.SetAsideData{Store: service.Objects(t.space)}), err
 }
 
+// source returns the snapshot from which the program would continue. It is zero if it cannot be read,
+// which opening its archive then reports.
+func (t programTree) source(ctx context.Context) (_ snapshot.Info, isGoingBack bool) {
+	source, isGoingBack, _ := hosting.FindSource(ctx, service.Objects(t.space), t.service.Program.GoBack)
+	return source, isGoingBack
+}
+
+// dataEntry returns the archive of a snapshot in the named one of [programTree.stores].
+func dataEntry(name string, info snapshot.Info, store string) export.Entry {
+	return export.Entry{Path: fmt.Sprintf("/data/%d/%s", info.Seq, store), Name: name + ".tar"}
+}
+
 // List implements [export.Tree].
 func (t programTree) List(ctx context.Context, _, _ string) ([]export.Entry, error) {
 	list := []export.Entry{{Path: "/settings", Name: "settings.json"}, {Path: "/compose", Name: "compose.yaml"}, {Path: "/env", Name: "example.env"}}
 	for _, file := range composeexport.Images(t.service.Name, *t.service.Program) {
 		list = append(list, export.Entry{Path: "/image/" + file.Digest + "/" + file.Name, Name: file.FileName})
 	}
+	// The images and the settings have gone back already, so data.tar must be the data that fits them.
+	newestName := "data"
+	if source, isGoingBack := t.source(ctx); isGoingBack {
+		list = append(list, dataEntry("data", source, ""))
+		newestName = "data before going back"
+	}
 	stores, err := t.stores(ctx)
 	for _, data := range stores {
+		name := newestName
+		if data.Name != "" {
+			name = "data " + strings.ReplaceAll(data.Name, "/", " ")
+		}
 		// A snapshot that cannot be read stays in the list, so that the export reports it.
 		if head, err := snapshot.Head(ctx, data.Store); err != nil || head.Seq != 0 {
-			name := strings.TrimSpace("data " + strings.ReplaceAll(data.Name, "/", " "))
-			list = append(list, export.Entry{Path: fmt.Sprintf("/data/%d/%s", head.Seq, data.Name), Name: name + ".tar"})
+			list = append(list, dataEntry(name, head, data.Name))
 		}
 	}
 	for i := range list {
@@ -122,9 +144,9 @@ func (t programTree) Open(ctx context.Context, path string, _ bool) (io.ReadClos
 		return export.OpenBytes(env)
 	case "image":
 		digest, name, _ := strings.Cut(rest, "/")
-		head, _ := snapshot.Head(ctx, service.Objects(t.space)) // the data may need its architecture
+		source, _ := t.source(ctx) // the data may need its architecture
 		return export.OpenStream(ctx, func(ctx context.Context, w io.Writer) error {
-			return image.WriteArchive(ctx, service.Objects(t.space), digest, cmp.Or(name, "localhost/program:export"), head.Label.Architecture, w)
+			return image.WriteArchive(ctx, service.Objects(t.space), digest, cmp.Or(name, "localhost/program:export"), source.Label.Architecture, w)
 		})
 	case "data":
 		number, name, _ := strings.Cut(rest, "/")

@@ -100,7 +100,7 @@ type folderState struct {
 
 // readFolderState uses the settings of the last run if nothing has been saved yet.
 func readFolderState(ctx context.Context, store objects.Store, p circlestate.Program, last lastRun) (s folderState, err error) {
-	if s.source, s.isGoingBack, err = findSource(ctx, store, p.GoBack); err != nil {
+	if s.source, s.isGoingBack, err = FindSource(ctx, store, p.GoBack); err != nil {
 		return s, err
 	}
 	s.saved, _ = DecodeLabel(s.source.Label) // an unreadable label names no folders

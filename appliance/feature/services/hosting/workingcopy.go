@@ -84,10 +84,12 @@ func (c *workingCopy) prepare(ctx context.Context, t target) error {
 
 // source returns the snapshot from which the program continues.
 func (c *workingCopy) source(ctx context.Context, t target) (_ snapshot.Info, isGoingBack bool, _ error) {
-	return findSource(ctx, c.store, t.Service.Program.GoBack)
+	return FindSource(ctx, c.store, t.Service.Program.GoBack)
 }
 
-func findSource(ctx context.Context, store objects.Store, request circlestate.GoBack) (_ snapshot.Info, isGoingBack bool, _ error) {
+// FindSource returns the snapshot from which a program continues. That is the newest one, unless no box
+// has carried out the request to go back yet.
+func FindSource(ctx context.Context, store objects.Store, request circlestate.GoBack) (_ snapshot.Info, isGoingBack bool, _ error) {
 	head, err := snapshot.Head(ctx, store)
 	saved, _ := DecodeLabel(head.Label) // an unreadable label names no request
 	if request.RequestID == "" || request.RequestID == saved.GoBack.RequestID || err != nil && !errors.Is(err, snapshot.ErrDamaged) {
