@@ -19,16 +19,17 @@ import (
 func (m *Module) addRecovery(album *albums.Module) {
 	c := m.core
 	m.recovery = lostfiles.New(lostfiles.Config{
-		Box:            c.BoxID,
-		Node:           c.Node,
-		Vault:          c.Vault,
-		Backups:        m.Service,
-		Spaces:         &c.Spaces,
-		MayBeWithdrawn: album.Albums.MayBeWithdrawn,
-		TempPath:       tempPath(c, "recovery"),
-		RestoredAt:     func() time.Time { return rebuild.Records{Vault: c.Vault}.Get().RestoredAt },
-		DescribeError:  describeError,
-		Logger:         c.Log,
+		Box:               c.BoxID,
+		Node:              c.Node,
+		Vault:             c.Vault,
+		Backups:           m.Service,
+		Spaces:            &c.Spaces,
+		MayBeWithdrawn:    album.Albums.MayBeWithdrawn,
+		StopSharingPhotos: album.Albums.EndLibraryShares,
+		TempPath:          tempPath(c, "recovery"),
+		RestoredAt:        func() time.Time { return rebuild.Records{Vault: c.Vault}.Get().RestoredAt },
+		DescribeError:     describeError,
+		Logger:            c.Log,
 	})
 	m.Operations = append(m.Operations, BackupRecoveries{Circle: c.Circle, Manager: m.recovery}.Operations()...)
 	m.Pages = append(m.Pages, c.PagesWithKey(fetchui.RecoveryPages{Report: m.recovery.Report, LocalTime: c.LocalTime})...)

@@ -117,3 +117,38 @@ func TestRecovery_CopiesInAlbumsFollowTheReturnedOriginals(t *testing.T) {
 		e.wantInAlbum("anna", "shown.jpg")
 	})
 }
+
+// Robin shares all photos with Anna, hides one after the last backup, and then loses his own files.
+func TestRecovery_SharesNoPhotoThatWasHiddenAfterTheBackup(t *testing.T) {
+	withAlbumEnv(t, "anna", "robin", func(e albumEnv) {
+		t, ctx, albums := e.t, e.t.Context(), albumsOf(e.box)
+		anna, robin := e.files("anna").Account(), e.files("robin").Account()
+		wantSharedPhotos := func(isShared bool, names string) {
+			t.Helper()
+			if got := testkit.Value(albums.LibrariesFor(anna)); (len(got) > 0) != isShared {
+				t.Errorf("Anna gets the libraries %+v", got)
+			}
+			e.box.LoggedInBrowser("anna").WantPhotoGrid("/photos?with="+string(robin), names)
+		}
+		e.writePhotos("robin", "/hidden", "/shown")
+		must(t, albums.ShareLibrary(ctx, robin, anna, time.Time{}))
+		must(t, albums.ShareLibrary(ctx, anna, robin, time.Time{}))
+		e.backUp()
+		e.setProp("robin", "/hidden.jpg", photometa.VisibilityProp, photometa.FormatVisibility(photometa.Hidden))
+		wantSharedPhotos(true, "shown")
+		e.loseSpacesOfRobin()
+
+		e.awaitOffer("robin", backupapi.RecoveryOffered)
+		time.Sleep(time.Minute)
+		browser := e.box.LoggedInBrowser("robin")
+		card := browser.Get("/")
+		card.Submit("@recovery.button")
+		e.awaitOffer("robin", backupapi.RecoveryDone)
+		wantSharedPhotos(false, "")
+		card.WantText("@recovery.with-hidden", "@recovery.stops-sharing")
+		browser.Get("/backups/recovery").WantText("@recovery.stopped-sharing")
+		if got := testkit.Value(albums.LibrariesFor(robin)); len(got) != 1 {
+			t.Errorf("Robin gets the libraries %+v", got)
+		}
+	})
+}

@@ -1,6 +1,7 @@
 package fetchui
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -87,14 +88,17 @@ func DescribeOffer(tr *i18n.Translator, o backupapi.RecoveryOffer, zone *time.Lo
 		}
 	}
 	isOffered := o.State == backupapi.RecoveryOffered
+	stopsSharing := o.MayHaveDeleted && o.Title == ""
 	add(isOffered && !o.IsIncomplete, "recovery.offered", o.Files)
 	add(isOffered && o.IsIncomplete, "recovery.offered-in-part", o.Files)
 	add(isOffered && o.MayHaveDeleted && !o.IsService, "recovery.with-deleted", 0)
+	add(isOffered && stopsSharing, "recovery.stops-sharing", 0)
 	add(isOffered && o.IsService, "recovery.service", 0)
 	add(o.State == backupapi.RecoveryRunning, "recovery.running", o.Copied)
 	add(o.State == backupapi.RecoveryDone, "recovery.done", o.Copied)
 	add(o.State == backupapi.RecoveryDone && o.Renamed > 0, "recovery.renamed", o.Renamed)
 	add(o.State == backupapi.RecoveryDone && o.Missing > 0, "recovery.missing", o.Missing)
+	add(o.State == backupapi.RecoveryDone && stopsSharing, "recovery.stopped-sharing", 0)
 	if o.Failure != "" {
 		sentences = append(sentences, tr.Translate("recovery.stopped", "why", o.Failure))
 	}
@@ -154,7 +158,11 @@ func (p RecoveryPages) cards(q *page.Request, _ status.Report) []page.ActionCard
 		if o.State == backupapi.RecoveryDone {
 			continue
 		}
-		lines = append(lines, DescribeOffer(q.Translator, o, p.LocalTime().Location()))
+		position := len(lines)
+		if o.Title == "" { // the card has room for few lines, and that of the user's own files may warn
+			position = 0
+		}
+		lines = slices.Insert(lines, position, DescribeOffer(q.Translator, o, p.LocalTime().Location()))
 		card.SpaceNames = append(card.SpaceNames, o.Space)
 		if o.State == backupapi.RecoveryOffered && !o.IsService {
 			card.ButtonLabel = q.Translate("recovery.button")
@@ -165,5 +173,8 @@ func (p RecoveryPages) cards(q *page.Request, _ status.Report) []page.ActionCard
 		return nil
 	}
 	card.Text = strings.Join(lines[:min(len(lines), 3)], " ")
+	if card.ButtonPosts { // the user then never sees the page with this warning
+		card.Text += " " + q.Translate("recovery.with-hidden")
+	}
 	return []page.ActionCard{card}
 }

@@ -42,6 +42,10 @@ type loss struct {
 // lacksState reports whether the loss is a space that has not started again.
 func (l loss) lacksState() bool { return l.box == "" && !l.isRestarted && l.damagedAt == 0 }
 
+// hasLostDeletions reports whether the circle no longer knows which files were deleted or hidden after
+// the backup. The loss of a box leaves that record.
+func (l loss) hasLostDeletions() bool { return l.box == "" }
+
 // needsWholeList reports whether every file of the backup must be compared with the circle's.
 func (l loss) needsWholeList() bool { return l.isRestarted || l.damagedAt != 0 }
 

@@ -53,6 +53,8 @@ type Config struct {
 	// MayBeWithdrawn reports whether a lost file of a space must stay away, because it is a copy of a
 	// photo whose owner may have taken it back.
 	MayBeWithdrawn func(ident.ShardID, catalog.Entry) bool
+	// StopSharingPhotos ends "Share all photos" for everybody with whom an owner shares them.
+	StopSharingPhotos func(ctx context.Context, owner ident.AccountID) error
 	// TempPath is a file for a decrypted state.
 	TempPath string
 	// RestoredAt returns when the circle was last restored from a backup, or zero.

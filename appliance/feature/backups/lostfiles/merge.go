@@ -17,6 +17,7 @@ import (
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/files/space"
 	"redhen/appliance/i18n"
+	"redhen/appliance/media/photometa"
 	"redhen/provision/ident"
 	"redhen/provision/sleep"
 	"redhen/raftnode"
@@ -94,6 +95,8 @@ type merger struct {
 	absentDirs map[string]*absentDir
 
 	present int // the files that were back before this attempt; only the same goroutine uses it
+	// hasStoppedSharing means that this attempt has ended "Share all photos"; likewise.
+	hasStoppedSharing bool
 
 	missingMu sync.Mutex
 	missing   map[catalog.NodeID]bool // the files that the snapshot could not supply
@@ -186,6 +189,9 @@ func (g *merger) mergeSnapshot(ctx context.Context, l loss, s format.Snapshot, o
 				continue
 			}
 			ch = c.withContent(ch)
+			if err := g.stopSharingBefore(copyCtx, ch); err != nil {
+				return err
+			}
 			if err := g.prepare(copyCtx, &ch, only == nil && c.isLost(ch.entry)); err != nil {
 				return err
 			}
@@ -201,6 +207,19 @@ func (g *merger) mergeSnapshot(ctx context.Context, l loss, s format.Snapshot, o
 	for i := 0; i < len(reacted) && err == nil; i++ {
 		err = reacted[i].moveReactions(ctx, g.filesAs(""))
 	}
+	return err
+}
+
+// stopSharingBefore ends "Share all photos" before the first photo returns to a user's own files, if
+// nobody can tell whether the user has hidden or deleted that photo after the backup.
+func (g *merger) stopSharingBefore(ctx context.Context, ch change) error {
+	offered := g.offer.context
+	isPhoto := !ch.entry.IsDir && photometa.IsPhotoOrVideo(path.Base(ch.path))
+	if g.hasStoppedSharing || !isPhoto || !offered.isPersonal || !offered.loss.hasLostDeletions() {
+		return nil
+	}
+	err := g.cfg.StopSharingPhotos(ctx, offered.space.OwnerID)
+	g.hasStoppedSharing = err == nil
 	return err
 }
 

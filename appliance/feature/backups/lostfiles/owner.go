@@ -91,7 +91,7 @@ func (m *Manager) describe(o offer, tr *i18n.Translator) backupapi.RecoveryOffer
 		Missing:      o.Result.Missing,
 		Failure:      cmp.Or(o.Failures[tr.Lang()], o.Failures["en"]),
 	}
-	described.MayHaveDeleted = o.context.loss.box == "" // the loss of a box leaves the record of deletions
+	described.MayHaveDeleted = o.context.loss.hasLostDeletions()
 	if !o.context.isPersonal {
 		described.Title = cmp.Or(sp.Title, sp.Name)
 	}
