@@ -16,6 +16,10 @@ import (
 // fewer rounds. The limit only ends the comparison if a command is rejected every time.
 const maxReunionRounds = 12
 
+// discardedPasswordMinFormatLevel is the format level from which a reunion ends the sessions of a
+// keeper's password that it discards.
+const discardedPasswordMinFormatLevel = 5
+
 // view returns the records of the bundle as a circle state without a roster.
 func (mb MergeBundle) view() View {
 	rows := kv.NewLayer(kv.EmptyReader{})
@@ -72,10 +76,18 @@ func (t *circleMergeTxn) survivesRemoval(a Account, removing, other View) bool {
 // adoptKeeperKey gives the keeper of a joining box the key by which the roster knows them, with
 // its password. The account is a in the joining circle and old in this one.
 func (t *circleMergeTxn) adoptKeeperKey(a, old Account) {
-	if key, isKeeper := t.roster.KeeperKey(a.ID); isKeeper && !key.Equal(old.KeeperKey) {
-		old.PasswordRecord, old.KeeperKey, old.SealedKeeperKey, old.SessionEpoch = a.PasswordRecord, a.KeeperKey, a.SealedKeeperKey, max(a.SessionEpoch, old.SessionEpoch)
-		t.putAccount(old)
+	key, isKeeper := t.roster.KeeperKey(a.ID)
+	if !isKeeper || key.Equal(old.KeeperKey) {
+		return
 	}
+	if t.FormatLevel() >= discardedPasswordMinFormatLevel {
+		old.SessionEpoch++ // ends the sessions of the password that is given up
+	}
+	old.PasswordRecord = a.PasswordRecord
+	old.KeeperKey = a.KeeperKey
+	old.SealedKeeperKey = a.SealedKeeperKey
+	old.SessionEpoch = max(a.SessionEpoch, old.SessionEpoch)
+	t.putAccount(old)
 }
 
 // restoreMembers gives the users who return to this circle their places in the space s again. Their

@@ -611,3 +611,28 @@ func TestMerges_KeepOneSidedChangesAfterAnEarlierReunion(t *testing.T) {
 		}
 	}
 }
+
+// A keeper's password is reset on the side without their box. The reunion discards that password.
+func TestReunion_EndsSessionsOfADiscardedKeeperPassword(t *testing.T) {
+	for _, level := range []uint64{4, 5} {
+		for _, k := range mergeKinds[2:] {
+			target, source := k.diverge(t, newFullCircle(t, level))
+			keeper := source.by.account
+			target.do(target.editUser(keeper, func(a *Account) {
+				a.PasswordRecord = []byte("discarded")
+				a.KeeperKey = target.members[3].keeper.Public()
+				a.SessionEpoch++
+			}))
+			discardedEpoch := target.account(keeper).SessionEpoch
+			k.merge(target, source)
+			got := target.account(keeper)
+			if string(got.PasswordRecord) == "discarded" {
+				t.Fatalf("%s: the keeper has not got their password back", k.name)
+			}
+			// The released rules of level 4 keep the sessions.
+			if hasEnded := got.SessionEpoch > discardedEpoch; hasEnded != (level >= 5) {
+				t.Errorf("%s at level %d: the sessions have ended: %v", k.name, level, hasEnded)
+			}
+		}
+	}
+}
