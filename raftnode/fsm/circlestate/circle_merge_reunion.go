@@ -16,8 +16,8 @@ import (
 // fewer rounds. The limit only ends the comparison if a command is rejected every time.
 const maxReunionRounds = 12
 
-// discardedPasswordMinFormatLevel is the format level from which a reunion ends the sessions of a
-// keeper's password that it discards.
+// discardedPasswordMinFormatLevel is the format level from which no session of a password stays valid
+// that a reunion discards or the review of a theft revokes.
 const discardedPasswordMinFormatLevel = 5
 
 // view returns the records of the bundle as a circle state without a roster.

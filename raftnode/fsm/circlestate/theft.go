@@ -147,10 +147,22 @@ func (t *txn) revokeCredential(o CredentialOrigin) ResultCode {
 		a.AppPasswords = slices.DeleteFunc(a.AppPasswords, func(d AppPassword) bool { return d.CreatedAt >= o.CreatedAt })
 		a.Passkeys = slices.DeleteFunc(a.Passkeys, func(p Passkey) bool { return p.CreatedAt >= o.CreatedAt })
 		a.PasswordRecord = nil
-		a.SessionEpoch++
+		a.SessionEpoch += t.revocationEpochStep()
 		t.putAccount(a)
 		t.dropBoxTransferPetitionsTo(a)
 		return Done
 	}
 	return Invalid
+}
+
+// revocationEpochStep returns by how much the revocation of a password increases a SessionEpoch. After
+// a restore or a takeover, a lost box may have issued sessions with epochs that the circle has
+// forgotten, and a small step would make those sessions valid again.
+func (t *txn) revocationEpochStep() uint64 {
+	const jump = 1 << 15 // below the steps with which package account ends all sessions
+	isLost := func(b roster.Box) bool { return b.Status == roster.StatusLost }
+	if t.FormatLevel() >= discardedPasswordMinFormatLevel && slices.ContainsFunc(t.roster.AllBoxes(), isLost) {
+		return jump
+	}
+	return 1
 }

@@ -135,3 +135,22 @@ func TestRemoveAccount_EndsItsInvitesFromLevelFour(t *testing.T) {
 		}
 	}
 }
+
+// After a restore, a lost box has issued sessions with the next few epochs, which the circle has forgotten.
+func TestTheft_RevokingAPasswordSkipsTheEpochsOfALostBox(t *testing.T) {
+	for _, level := range []uint64{4, 5} {
+		c, m, user := newCircleWithKeepers(t, 4)
+		s := side{c, m[0], m}
+		s.upgrade(level)
+		side{c, m[2], nil}.do(s.setPassword(user.account, "set at the stolen box"))
+		s.do(rosterCommand(c.lostBoxChange(m[3], m[0], m[1])))
+		c.declareStolen(m[2], m[0], m[1])
+		before := c.account(user.account).SessionEpoch
+		password := CredentialRef{Kind: CredPassword, Account: user.account}
+		s.do(Command{ReviewCredential: &ReviewCredential{Ref: password, Reviewer: m[0].account, ShouldRevoke: true}})
+		// The released rules of level 4 add one.
+		if step := c.account(user.account).SessionEpoch - before; level == 4 && step != 1 || level == 5 && step < 1000 {
+			t.Errorf("at level %d, the session epoch has increased by %d", level, step)
+		}
+	}
+}
