@@ -91,7 +91,7 @@ type pacer struct {
 	wasQueued         bool      // a probe since the last call of TakeQueueState was queued
 	wasNearlyEmpty    bool      // a probe since that call was queued for less than half the target delay
 	wasLimitedByDelay bool      // since that call, the queue has stopped the window of striped data from growing
-	singleConnWindow  int       // see SetStriping
+	isStriping        bool      // see SetStriping
 	windowLimit       int       // see SetStriping
 }
 
@@ -221,7 +221,7 @@ func (p *pacer) recordProbeSent(now time.Time) (next, drain time.Duration) {
 		bytesInFlight: p.bytesSent - p.bytesAcked,
 		windowBytes:   p.congestionWindow,
 		isAfterDrain:  p.isDraining,
-		isStriped:     p.singleConnWindow > 0,
+		isStriped:     p.isStriping,
 	})
 	p.peakWindow = max(p.peakWindow, p.congestionWindow)
 	p.isDraining = p.delays.startPeriodIfDue(now) || p.suspectsForeignDelay(now)
@@ -268,7 +268,7 @@ func (p *pacer) handleProbeReply(number uint64, now, arrived time.Time) bool {
 	}
 	p.rtt += (rtt - p.rtt) / 4
 	defer p.wakeWriters()
-	if p.singleConnWindow > 0 && !m.isStriped {
+	if p.isStriping && !m.isStriped {
 		return true // the probe may have waited for the link's congestion window
 	}
 	p.updateQueueState(now, m, p.delays.record(arrived.Sub(m.sentAt), rtt, m.isAfterDrain))
@@ -299,11 +299,10 @@ func (p *pacer) nextCongestionWindow(m sentProbe) float64 {
 	used := min(m.windowBytes, usedWindowFactor*float64(m.bytesInFlight))
 	growth := 1 + (targetDelay-delay).Seconds()/max(p.rtt, maxTargetDelay).Seconds()
 	target := used*growth + minPacedSegmentSize // the extra segment makes flows on one link converge to equal shares
-	isStriped := p.singleConnWindow > 0
 	switch {
-	case !isStriped && slices.Max(p.delays.samples) < targetDelay/3:
+	case !p.isStriping && slices.Max(p.delays.samples) < targetDelay/3:
 		return max(p.congestionWindow, target, min(m.windowBytes*slowStartGrowthFactor, 2*float64(m.bytesInFlight)))
-	case isStriped && delay < targetDelay/3:
+	case p.isStriping && delay < targetDelay/3:
 		target = max(target, used*stripedGrowthFactor)
 	}
 	if growth > 1 {
@@ -313,13 +312,13 @@ func (p *pacer) nextCongestionWindow(m sentProbe) float64 {
 }
 
 // SetStriping implements [stripe.Pacer].
-func (p *pacer) SetStriping(singleConnWindow, windowLimit int) {
+func (p *pacer) SetStriping(isStriping bool, windowLimit int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if singleConnWindow > 0 && p.singleConnWindow == 0 {
+	if isStriping && !p.isStriping {
 		p.delays.samples = nil // they include waits for the link's congestion window
 	}
-	p.singleConnWindow, p.windowLimit = singleConnWindow, windowLimit
+	p.isStriping, p.windowLimit = isStriping, windowLimit
 }
 
 // TakeQueueState implements [stripe.Pacer].

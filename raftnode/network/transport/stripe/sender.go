@@ -28,9 +28,9 @@ type Pacer interface {
 	// TakeQueueState describes the delay probes since the previous call. The queue was standing if
 	// all of them exceeded half the target delay, and limiting if it stopped the window from growing.
 	TakeQueueState() (standing, limiting bool)
-	// SetStriping reports how many bytes per round trip one connection carried before striping
-	// began. Zero means that striping is off. A windowLimit above zero caps the bytes per round trip.
-	SetStriping(singleConnWindow, windowLimit int)
+	// SetStriping reports whether data is striped. A windowLimit above zero caps the bytes per round
+	// trip.
+	SetStriping(isStriping bool, windowLimit int)
 	// HandleProbeDatagram processes the reply to a probe from [Sender.SendProbe].
 	HandleProbeDatagram(reply []byte)
 }
@@ -132,10 +132,10 @@ func (s *Sender) takeSample(link *quic.Conn, interval time.Duration) sample {
 func (s *Sender) publishState() {
 	if s.detector.striping && s.pool != nil {
 		s.activePool.Store(s.pool)
-		s.pacer.SetStriping(s.detector.singleConnWindow, 0)
+		s.pacer.SetStriping(true, 0)
 	} else {
 		s.activePool.Store(nil)
-		s.pacer.SetStriping(0, s.detector.windowLimit)
+		s.pacer.SetStriping(false, s.detector.windowLimit)
 	}
 }
 
