@@ -119,7 +119,7 @@ func withDataCircle(t *testing.T, settings string, fn func(*testing.T, dataEnv))
 			Features: func(b *appliancetest.Box) core.FeatureList {
 				return featuresWith(services.Options{Machine: machines[b.Name]})
 			},
-		})}}}
+		})}, name: "notes"}}
 		e.oak = e.StartBox("oak", "Oak Street", e.Net.AddMachine())
 		e.oak.CreateCircle("Henhouse", "ada")
 		e.mill = e.StartBox("mill", "Mill Lane", e.Net.AddMachine())

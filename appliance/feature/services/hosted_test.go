@@ -32,14 +32,14 @@ type hostedEnv struct {
 	*testEnv
 	machines map[string]*hosting.Machine
 	program  *faultyProgram
+	name     string // of the service
 }
 
 func withHostedService(t *testing.T, houses int, fn func(*testing.T, hostedEnv)) {
 	names, machines := []string{"oak", "mill", "hill"}[:houses], map[string]*hosting.Machine{}
 	program := &faultyProgram{}
 	for _, name := range names {
-		machines[name] = hostingtest.NewMachine(t, "amd64", program.run)
-		machines[name].Runtime = slowRuntime{machines[name].Runtime.(*hostingtest.Runtime), program}
+		machines[name] = program.newMachine(t)
 	}
 	machines[names[houses-1]].Architecture = "arm64"
 	synctest.Test(t, func(t *testing.T) {
@@ -48,7 +48,7 @@ func withHostedService(t *testing.T, houses int, fn func(*testing.T, hostedEnv))
 			Features: func(b *appliancetest.Box) core.FeatureList {
 				return featuresWith(services.Options{Machine: machines[b.Name]})
 			},
-		})}, machines, program}
+		})}, machines, program, "notes"}
 		e.oak = e.StartBox("oak", "Oak Street", e.Net.AddMachine())
 		e.oak.CreateCircle("Henhouse", "ada")
 		for _, name := range names[1:] {
@@ -72,6 +72,13 @@ func withHostedService(t *testing.T, houses int, fn func(*testing.T, hostedEnv))
 	})
 }
 
+// newMachine returns an amd64 machine that runs the program.
+func (p *faultyProgram) newMachine(t testing.TB) *hosting.Machine {
+	m := hostingtest.NewMachine(t, "amd64", p.run)
+	m.Runtime = slowRuntime{m.Runtime.(*hostingtest.Runtime), p}
+	return m
+}
+
 // importImage stores an image whose program gets the given argument.
 func (e hostedEnv) importImage(argument string) (digest string) {
 	config := imagetest.Config{Entrypoint: []string{"/notes"}, Cmd: []string{argument}, Env: []string{"KEY=default", "LANG=C"}}
@@ -89,7 +96,7 @@ func (e hostedEnv) change(change func(*circlestate.Program)) {
 }
 
 func (e hostedEnv) tryConsent(at *appliancetest.Box) error {
-	s, err := servicesOf(at).ByName("notes")
+	s, err := servicesOf(at).ByName(e.name)
 	e.must(err)
 	return programHostOf(at).Consent(s)
 }
@@ -121,7 +128,7 @@ func (e hostedEnv) await(at *appliancetest.Box, state hosting.State, problem hos
 }
 
 func (e hostedEnv) request(at *appliancetest.Box, method, name, body string) (code int, text string) {
-	req, err := http.NewRequest(method, appliancetest.BrowserOrigin+"/~notes/"+name, strings.NewReader(body))
+	req, err := http.NewRequest(method, appliancetest.BrowserOrigin+"/~"+e.name+"/"+name, strings.NewReader(body))
 	e.must(err)
 	resp, err := at.NewBrowser().Transport().RoundTrip(req)
 	e.must(err)
