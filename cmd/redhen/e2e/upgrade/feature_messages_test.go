@@ -4,4 +4,6 @@ package upgrade
 
 import "redhen/appliance/i18n/i18ntest"
 
-func init() { i18ntest.AddMessages("encryption", "gifts", "losthouse", "maintenance", "merges") }
+func init() {
+	i18ntest.AddMessages("backups", "encryption", "gifts", "losthouse", "maintenance", "merges")
+}

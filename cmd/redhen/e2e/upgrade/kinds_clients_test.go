@@ -3,6 +3,7 @@
 package upgrade
 
 import (
+	"bytes"
 	"context"
 	"crypto/ed25519"
 	"crypto/rand"
@@ -16,6 +17,7 @@ import (
 	"fmt"
 	"html"
 	"io"
+	"mime/quotedprintable"
 	"net"
 	"net/http"
 	"net/http/cookiejar"
@@ -24,7 +26,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync/atomic"
+	"sync"
 	"testing"
 	"time"
 
@@ -197,7 +199,9 @@ func (p *passkey) logIn(v visitor, box int) error {
 // after a login with the password secretText.
 type mailServer struct {
 	address, rootsPEM string
-	messageCount      atomic.Int64
+
+	mu     sync.Mutex
+	bodies []string // decoded
 }
 
 func startMailServer(t *testing.T) *mailServer {
@@ -213,6 +217,22 @@ func startMailServer(t *testing.T) *mailServer {
 		}
 	}()
 	return s
+}
+
+// store keeps the body of a message, which a box encodes as quoted-printable.
+func (s *mailServer) store(message []byte) {
+	_, encoded, _ := bytes.Cut(message, []byte("\n\n"))
+	body, _ := io.ReadAll(quotedprintable.NewReader(bytes.NewReader(encoded))) // a test misses what cannot be decoded
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.bodies = append(s.bodies, string(body))
+}
+
+// messages returns the bodies of the messages that have arrived.
+func (s *mailServer) messages() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.bodies)
 }
 
 func (s *mailServer) serve(c *textproto.Conn) {
@@ -236,8 +256,8 @@ func (s *mailServer) serve(c *textproto.Conn) {
 			answer = "530 log in first"
 		case verb == "DATA":
 			c.PrintfLine("354 go on")
-			if _, err := c.ReadDotBytes(); err == nil {
-				s.messageCount.Add(1)
+			if message, err := c.ReadDotBytes(); err == nil {
+				s.store(message)
 			}
 			fallthrough
 		default:

@@ -62,6 +62,7 @@ type sampleOwner struct {
 
 	photo, albumSpace, linkPage, linkKey string // from earlier samples
 	deletedText                          string
+	mail                                 *mailServer
 }
 
 // createSamples has a keeper create a sample of every kind that a user can own, at the given box.
@@ -105,13 +106,14 @@ func (c *encryptedCircle) createSamples(keeper, box int) *sampleOwner {
 	return o
 }
 
-// circleSamples lists the kinds of which a circle has only one item.
+// circleSamples lists the kinds of which a circle has only one item, and those that need such an item.
 func (o *sampleOwner) circleSamples() []sampleRecipe {
 	return []sampleRecipe{
 		{datakind.SigningKey, o.readSigningKey},
 		{datakind.Certificates, o.readCertificate},
 		{datakind.PublicName, o.readPublicName},
 		{datakind.MailServer, o.createMailServer},
+		{datakind.ServiceEmails, o.createServiceEmail},
 		{datakind.RecoveryCode, o.readRecoveryCode},
 	}
 }
@@ -430,11 +432,18 @@ func (o *sampleOwner) createRunnerToken() verifyFunc {
 	issuer, err := service.TokenBox(token)
 	must(o.t, err)
 	return verifyBoth(o.prints(o.text, "service", "list"), func(int) error {
-		conn, err := tunnel.Dial(o.circle.t.Context(), new(http.Transport), o.circle.boxes[o.box].URL(), issuer, tunnel.Credentials{Service: o.serviceName(), Token: token})
+		box, want := o.box, error(nil)
+		if o.circle.isRestored {
+			box, want = 0, tunnel.ErrWrongBox
+		}
+		conn, err := tunnel.Dial(o.circle.t.Context(), new(http.Transport), o.circle.boxes[box].URL(), issuer, tunnel.Credentials{Service: o.serviceName(), Token: token})
 		if err == nil {
 			conn.Close()
 		}
-		return err
+		if !errors.Is(err, want) {
+			return fmt.Errorf("a runner gets the error %v, want %v", err, want)
+		}
+		return nil
 	})
 }
 
@@ -458,9 +467,19 @@ func (o *sampleOwner) readLogEntry() verifyFunc {
 	return o.prints(o.userName()+" Brown", "log", "--limit", "500")
 }
 
+// createResetLink creates a link to reset a password, which ends with the box that has issued it.
 func (o *sampleOwner) createResetLink() verifyFunc {
 	link := o.find(o.browser.post(o.box, "/circle/help", "who", o.userName(), "password", password), `(/reset/[\w-]+)`)
-	return o.circle.newVisitor().finds(link, `action="`+link)
+	return func(box int) error {
+		r := o.circle.newVisitor().get(box, link)
+		if !o.circle.isRestored {
+			return r.want(`action="` + link)
+		}
+		if r.body == "" || strings.Contains(r.body, `action="`+link) {
+			return fmt.Errorf("the link of a lost box is not refused: %v %s", r.err, r.summary())
+		}
+		return nil
+	}
 }
 
 func (o *sampleOwner) createInvitation() verifyFunc {
@@ -483,9 +502,17 @@ func (o *sampleOwner) createAppPassword() verifyFunc {
 	return o.circle.newApp(o.login, secret).finds(o.davPath("edited.txt"), "new text")
 }
 
+// createMetricsPassword creates a password that works as long as its owner keeps a box.
 func (o *sampleOwner) createMetricsPassword() verifyFunc {
 	secret := o.find(o.browser.post(o.box, "/me/tell/figures", "password", password), `id="key">([^<]+)`)
-	return o.circle.newApp(o.login, secret).finds("/metrics", "redhen_")
+	monitor := o.circle.newApp(o.login, secret)
+	return func(box int) error {
+		r := monitor.get(box, "/metrics")
+		if o.circle.isRestored && o.login != keeperLogin(0) {
+			return wantRefusal(r, "Enter your username and password")
+		}
+		return r.want("redhen_")
+	}
 }
 
 func (o *sampleOwner) createEmailAddress() verifyFunc {
@@ -525,16 +552,27 @@ func (o *sampleOwner) readPublicName() verifyFunc {
 
 func (o *sampleOwner) createMailServer() verifyFunc {
 	s := startMailServer(o.circle.t)
+	o.mail = s
 	o.must(o.browser.post(o.box, "/me/tell/server", "mail-server", s.address, "mail-from", "box@mail.test", "mail-password", secretText, "mail-roots", s.rootsPEM))
 	return func(box int) error {
-		before := s.messageCount.Load()
-		if r := o.browser.post(box, "/me/tell/try"); s.messageCount.Load() == before {
+		before := len(s.messages())
+		if r := o.browser.post(box, "/me/tell/try"); len(s.messages()) == before {
 			return fmt.Errorf("no message arrived: %v %s", r.err, r.summary())
 		}
 		return nil
 	}
 }
 
+// createServiceEmail gives the service of an earlier sample an address, and opens the link that
+// verifies it.
+func (o *sampleOwner) createServiceEmail() verifyFunc {
+	address := o.text + "@mail.test"
+	o.must(o.browser.post(o.box, "/me/services", "service", o.serviceName(), "mail", address))
+	link := findText(o.t, strings.Join(o.mail.messages(), "\n"), `(/me/services/verify\?\S+)`)
+	o.must(o.browser.get(o.box, link))
+	return o.browser.finds("/me/services", address)
+}
+
 func (o *sampleOwner) readRecoveryCode() verifyFunc {
-	return o.prints(o.circle.recoveryCode, "lock", "code", "--keeper", o.login)
+	return o.prints(o.circle.recoveryCode, "lock", "code", "--keeper", keeperLogin(0))
 }

@@ -7,17 +7,16 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"redhen/appliance/feature/encryption"
 	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/public/domain"
+	"redhen/board/container/containertest"
 	"redhen/board/disk/fscrypt/fscrypttest"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/cmd/redhen/e2e/publicname"
@@ -26,12 +25,6 @@ import (
 	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/datakind"
 )
-
-// kindsWithoutSample lists the kinds of data that the previous release lacks, and those that this
-// test cannot create, because it runs no programs and makes its only backup at the end.
-var kindsWithoutSample = []*datakind.Kind{
-	datakind.DeviceSettings, datakind.Programs, datakind.ProgramSecrets, datakind.ServiceEmails, datakind.Backups,
-}
 
 // The previous release creates an encrypted circle with every kind of data that it knows, and the
 // boxes are updated one at a time. While the circle has both releases, each of them stores another
@@ -44,12 +37,9 @@ func TestPreviousRelease_EncryptedCircleKeepsEveryKindOfData(t *testing.T) {
 	c := createEncryptedCircle(t, old, 3)
 	owner := c.createSamples(2, 2)
 	owner.createEach(owner.circleSamples())
-	for _, k := range datakind.All() {
-		hasSample := slices.ContainsFunc(c.samples, func(s sample) bool { return s.kind == k })
-		if hasSample == slices.Contains(kindsWithoutSample, k) {
-			t.Errorf("%s: the kind needs either a sample, or an entry in kindsWithoutSample", k.Name)
-		}
-	}
+	// The previous release has no settings of devices. This test runs no programs, and makes its only
+	// backup at the end.
+	c.checkHasEveryKindExcept(datakind.DeviceSettings, datakind.Programs, datakind.ProgramSecrets, datakind.Backups)
 	c.verifySamples()
 
 	c.updateBox(0, current)
@@ -73,32 +63,26 @@ func TestPreviousRelease_EncryptedCircleKeepsEveryKindOfData(t *testing.T) {
 	}
 }
 
-// enterOwnNetwork runs the test again in a child process that has its own network and mount
-// namespaces, and returns true only in that child. The test must not be parallel, because the child
-// would keep the volumes of other tests mounted.
+// enterOwnNetwork runs the test again in a child process that has its own network, mounts and process
+// IDs, and returns true only in that child. The test must not be parallel, because the child would
+// keep the volumes of other tests mounted.
 func enterOwnNetwork(t *testing.T) bool {
-	if os.Getenv(parentCacheEnvVar) != "" {
-		must(t, publicname.SetUpNamespace(t.TempDir()))
-		// A box encrypts its disk only behind a router, by whose hardware address it knows its home.
-		for _, args := range []string{
-			"link add home type veth peer name router", "link set home up", "link set router up", "address add 192.168.7.2/24 dev home",
-			"route add default via 192.168.7.1", "neighbour add 192.168.7.1 lladdr 02:00:00:00:00:01 dev home",
-		} {
-			if out, err := exec.Command("ip", strings.Fields(args)...).CombinedOutput(); err != nil {
-				t.Fatalf("ip %s: %v: %s", args, err, out)
-			}
-		}
-		return true
-	}
 	if os.Geteuid() != 0 {
 		t.Skip("needs root")
 	}
-	child := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$")
-	child.Env = append(os.Environ(), parentCacheEnvVar+"="+buildCache.dir)
-	child.Stdout, child.Stderr = t.Output(), t.Output()
-	child.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL}
-	must(t, child.Run())
-	return false
+	t.Setenv(parentCacheEnvVar, buildCache.dir)
+	if !containertest.Enter(t) {
+		return false
+	}
+	must(t, publicname.SetUpNamespace(t.TempDir()))
+	// A box encrypts its disk only behind a router, by whose hardware address it knows its home.
+	for _, args := range []string{
+		"link add home type veth peer name router", "link set home up", "link set router up", "address add 192.168.7.2/24 dev home",
+		"route add default via 192.168.7.1", "neighbour add 192.168.7.1 lladdr 02:00:00:00:00:01 dev home",
+	} {
+		runCommand(t, "", "ip", strings.Fields(args)...)
+	}
+	return true
 }
 
 // encryptedCircle is a circle with a public name, in which each box has an encrypted ext4 volume.
@@ -107,31 +91,47 @@ type encryptedCircle struct {
 	volumes      []*fscrypttest.Volume
 	authority    *publicname.PebbleCA
 	recoveryCode string
+	boxFlags     []string // of every box, besides its addresses
 	samples      []sample
+	workloads    []*workload       // the writes of each call of verifyCircle
+	isRestored   bool              // the boxes that created the samples are gone, and only keeper 0 has a new one
 	exports      map[string]string // text that a backup must have, by the path pattern of its file
 }
 
 func boxIP(i int) string { return fmt.Sprint("127.0.1.", i+1) }
 
-func createEncryptedCircle(t *testing.T, program string, houses int) *encryptedCircle {
-	c := &encryptedCircle{testCircle: &testCircle{t: t, dir: t.TempDir()}, exports: map[string]string{}}
+const volumeBytes = 1 << 30
+
+func createEncryptedCircle(t *testing.T, program string, houses int, boxFlags ...string) *encryptedCircle {
+	c := &encryptedCircle{testCircle: &testCircle{t: t, dir: t.TempDir()}, boxFlags: boxFlags, exports: map[string]string{}}
 	for range houses {
-		c.volumes = append(c.volumes, fscrypttest.Mount(t, 1<<30))
+		c.volumes = append(c.volumes, fscrypttest.Mount(t, volumeBytes))
 	}
 	t.Cleanup(c.stopAndCheckLogs)
-	for i, v := range c.volumes {
-		b, err := boxproc.Start(t.Context(), boxproc.Config{
-			BinaryPath: program, StateDir: filepath.Join(v.Dir, "state"), LogFile: filepath.Join(c.dir, fmt.Sprint("box", i, ".log")),
-			HTTPAddr: boxIP(i) + ":80", P2PPort: 4717, ExtraFlags: []string{"--listen", boxIP(i), "--https", boxIP(i) + ":443"},
-		})
-		must(t, err)
-		c.boxes = append(c.boxes, b)
+	for i := range houses {
+		c.startBoxOnVolume(program, fmt.Sprint("box", i))
 	}
 	c.joinAllBoxes()
 	c.recoveryCode = findText(t, c.mustRun(0, "lock", "on", "--keeper", keeperLogin(0)), `"recoveryCode": "([^"]+)`)
 	c.waitUntilLocked()
 	c.setPublicName()
 	return c
+}
+
+// startBoxOnVolume starts a blank box on the first volume that has none. The name is that of its log.
+func (c *encryptedCircle) startBoxOnVolume(program, name string) {
+	c.t.Helper()
+	i := len(c.boxes)
+	b, err := boxproc.Start(c.t.Context(), boxproc.Config{
+		BinaryPath: program,
+		StateDir:   filepath.Join(c.volumes[i].Dir, "state"),
+		LogFile:    filepath.Join(c.dir, name+".log"),
+		HTTPAddr:   boxIP(i) + ":80",
+		P2PPort:    4717,
+		ExtraFlags: append([]string{"--listen", boxIP(i), "--https", boxIP(i) + ":443"}, c.boxFlags...),
+	})
+	must(c.t, err)
+	c.boxes = append(c.boxes, b)
 }
 
 // setPublicName starts a DNS server and a certificate authority, and gives the circle a name there.
@@ -207,21 +207,34 @@ func (c *encryptedCircle) verifyCircle(level uint64) {
 			return w.runRound(c.newDAVClient(i, (i+1)%len(c.boxes)), fmt.Sprint(secretText, time.Now().UnixMilli(), "/"), true)
 		})
 	}
+	c.workloads = append(c.workloads, w)
 	w.stopAndVerify(c.boxes...)
 	c.verifySamples()
 	w.checkReplicasIdentical(level, c.boxes...)
 	c.waitUntilLocked()
 }
 
-// verifySamples waits until every sample has been read at every box.
-func (c *encryptedCircle) verifySamples() {
+// checkHasEveryKindExcept checks that the circle has a sample of every kind of data but the given ones.
+func (c *encryptedCircle) checkHasEveryKindExcept(missing ...*datakind.Kind) {
 	c.t.Helper()
+	for _, k := range datakind.All() {
+		hasSample := slices.ContainsFunc(c.samples, func(s sample) bool { return s.kind == k })
+		if hasSample == slices.Contains(missing, k) {
+			c.t.Errorf("%s: the kind must either have a sample, or be listed as missing", k.Name)
+		}
+	}
+}
+
+// verifySamples waits until every sample has been read at every box, except those of the skipped kinds.
+func (c *encryptedCircle) verifySamples(skipped ...*datakind.Kind) {
+	c.t.Helper()
+	samples := slices.DeleteFunc(slices.Clone(c.samples), func(s sample) bool { return slices.Contains(skipped, s.kind) })
 	verified := map[[2]int]bool{}
 	var failures error
 	testkit.Poll(waitTimeout, time.Second, func() bool {
 		failures = nil
 		for box := range c.boxes {
-			for n, s := range c.samples {
+			for n, s := range samples {
 				if key := [2]int{box, n}; !verified[key] {
 					err := s.verifyAt(box)
 					if verified[key] = err == nil; err != nil {
@@ -236,7 +249,7 @@ func (c *encryptedCircle) verifySamples() {
 		c.t.Error(failures)
 		return
 	}
-	c.t.Logf("%s: %d samples work at %d boxes", time.Now().Format(time.TimeOnly), len(c.samples), len(c.boxes))
+	c.t.Logf("%s: %d samples work at %d boxes", time.Now().Format(time.TimeOnly), len(samples), len(c.boxes))
 }
 
 // checkBackupExtracts backs up the circle, and looks for all exported samples in the extracted files.
@@ -247,6 +260,12 @@ func (c *encryptedCircle) checkBackupExtracts() {
 	c.mustRun(0, "backup", "run")
 	_, err := boxproc.RunCommand(t.Context(), c.boxes[0].BinaryPath, t.TempDir(), code+"\n", "backup", "extract", "--from", backup, "--to", extracted)
 	must(t, err)
+	c.checkExports(extracted)
+}
+
+// checkExports looks for all exported samples in the directory of an extracted backup.
+func (c *encryptedCircle) checkExports(extracted string) {
+	t := c.t
 	for pattern, want := range c.exports {
 		paths, err := fs.Glob(os.DirFS(extracted), pattern)
 		must(t, err)

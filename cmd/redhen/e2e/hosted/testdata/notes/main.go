@@ -27,6 +27,7 @@ func main() {
 		log.Fatal(err)
 	}
 	http.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, runtime.GOARCH) })
+	http.HandleFunc("GET /secret", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, os.Getenv("NOTES_SECRET")) })
 	handle("GET /notes", func(w http.ResponseWriter, _ *http.Request) error {
 		content, err := os.ReadFile(notes.Name())
 		w.Write(content)
