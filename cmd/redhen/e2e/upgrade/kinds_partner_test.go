@@ -130,8 +130,9 @@ func (p *backupPartner) checkExtracts(program string) {
 	t := p.t
 	invitation, extracted, stateDir := p.inviteToRestore(), t.TempDir(), t.TempDir()
 	done := make(chan error, 1)
+	args := []string{"backup", "extract", "--no-lan", "--from", invitation.Link, "--to", extracted}
 	go func() {
-		_, err := boxproc.RunCommand(t.Context(), program, stateDir, p.backupCode+"\n", "backup", "extract", "--no-lan", "--from", invitation.Link, "--to", extracted)
+		_, err := boxproc.RunCommand(t.Context(), program, stateDir, p.backupCode+"\n", args...)
 		done <- err
 	}()
 	p.approvePairing(0, invitation.ID)
