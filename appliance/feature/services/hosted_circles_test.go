@@ -42,6 +42,15 @@ func (e hostedEnv) waitUntilWorks(at *appliancetest.Box) {
 	})
 }
 
+// writeWhenUp is like write, for a time at which new settings may still restart the program.
+func (e hostedEnv) writeWhenUp(at *appliancetest.Box, name, body string) {
+	e.T.Helper()
+	e.WaitUntil("the program stores "+name, 2*time.Minute, func() bool {
+		code, _ := e.request(at, "PUT", name, body)
+		return code == http.StatusOK
+	})
+}
+
 // waitUntilSaved waits until the box that runs the program has saved all earlier writes.
 func (e hostedEnv) waitUntilSaved(at *appliancetest.Box) {
 	e.T.Helper()
@@ -56,7 +65,6 @@ func (e hostedEnv) waitUntilSaved(at *appliancetest.Box) {
 func (e hostedEnv) handOver(from, to *appliancetest.Box) {
 	e.T.Helper()
 	e.must(e.tryConsent(to))
-	e.await(to, hosting.StateReady, "")
 	e.must(programHostOf(from).Withdraw(e.service))
 	e.await(to, hosting.StateRunning, "")
 }
@@ -89,9 +97,8 @@ func TestHosted_ContinuesAfterAMerge(t *testing.T) {
 		}
 
 		e.WaitForReplication(3, 5*time.Minute)
-		e.write(pond, "post", "after the merge")
-		e.must(programHostOf(e.mill).Withdraw(e.service))
-		e.await(e.oak, hosting.StateRunning, "")
+		e.writeWhenUp(pond, "post", "after the merge")
+		e.handOver(e.mill, e.oak)
 		e.handOver(e.oak, pond)
 		e.expect(e.mill, "post", "after the merge")
 	})
@@ -130,21 +137,23 @@ func testSplitAndReunion(t *testing.T, e hostedEnv) {
 	e.write(leaves, "late", "just before the split")
 	ada := e.splitOffOak()
 	e.await(stays, hosting.StateRunning, "")
+	if e.runtime(leaves).Running() != 0 {
+		t.Error("the program runs on both sides")
+	}
 	e.waitUntilWorks(stays)
 	e.expect(stays, "post", "common")
-	e.write(stays, "post", "of the side that stays")
+	e.writeWhenUp(stays, "post", "of the side that stays")
 	e.waitUntilSaved(stays)
 
 	e.startInOwnCircle(ada)
 	e.waitUntilWorks(leaves)
 	e.expect(leaves, "post", "common")
 	e.expect(leaves, "late", "just before the split")
-	e.write(leaves, "post", "of the side that has left")
+	e.writeWhenUp(leaves, "post", "of the side that has left")
 	e.waitUntilSaved(leaves)
 
 	mergestest.RequestMerge(e.Env, leaves, stays, stays.CreateTicket(), "yes")
 	mergestest.RestartIntoMergedCircle(e.Env, leaves, stays)
-	e.await(leaves, hosting.StateReady, "")
 	e.waitUntilWorks(leaves)
 	e.expect(leaves, "post", "of the side that stays")
 	e.WaitUntil("the data of the other side is set aside", 3*time.Minute, func() bool {
@@ -154,6 +163,26 @@ func testSplitAndReunion(t *testing.T, e hostedEnv) {
 	// The box that has returned must not continue on its old working copy.
 	e.handOver(stays, leaves)
 	e.expect(stays, "post", "of the side that stays")
+}
+
+// Two of three houses leave. They were a majority, but must leave the program to the house that stays.
+func TestHosted_StaysWithTheMinorityAfterASplit(t *testing.T) {
+	withHostedService(t, 3, func(t *testing.T, e hostedEnv) {
+		hill := e.Boxes()[2]
+		e.consent(e.oak, e.mill, hill)
+		e.write(e.oak, "post", "common")
+		e.waitUntilSaved(e.oak)
+		for _, box := range []*appliancetest.Box{e.oak, hill} {
+			keeper := box.LoggedInBrowser(box.KeeperLogin)
+			keeper.PostWithPassword("/circle/part", box.KeeperLogin, "box", "oak", "box", "hill", "anyway", "yes")
+		}
+		e.await(e.mill, hosting.StateRunning, "")
+		e.expect(e.mill, "post", "common")
+		time.Sleep(2 * lease.TakeoverDelay)
+		if running := e.runtime(e.oak).Running() + e.runtime(hill).Running(); running != 0 {
+			t.Errorf("%d programs run on the side that has left", running)
+		}
+	})
 }
 
 // A standby leaves, and only its side changes the data. The box that stays must then give up its
@@ -174,7 +203,7 @@ func TestHosted_TakesTheOnlyChangesAtAReunion(t *testing.T) {
 		e.startInOwnCircle(ada)
 		e.waitUntilWorks(leaves)
 		e.expect(leaves, "post", "common")
-		e.write(leaves, "post", "of the side that has left")
+		e.writeWhenUp(leaves, "post", "of the side that has left")
 		e.waitUntilSaved(leaves)
 
 		mergestest.RequestMerge(e.Env, leaves, stays, stays.CreateTicket(), "yes")
@@ -183,11 +212,9 @@ func TestHosted_TakesTheOnlyChangesAtAReunion(t *testing.T) {
 			_, text := e.request(stays, "GET", "post", "")
 			return text == "of the side that has left"
 		})
-		e.write(stays, "next", "after the reunion")
+		e.writeWhenUp(stays, "next", "after the reunion")
 		for _, move := range [][2]*appliancetest.Box{{stays, leaves}, {leaves, stays}} {
-			e.must(e.tryConsent(move[1]))
-			e.must(programHostOf(move[0]).Withdraw(e.service))
-			e.await(move[1], hosting.StateRunning, "")
+			e.handOver(move[0], move[1])
 			e.expect(stays, "post", "of the side that has left")
 			e.expect(stays, "next", "after the reunion")
 		}

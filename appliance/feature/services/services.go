@@ -126,6 +126,7 @@ func (m *Module) newServiceHost() *servicehost.Host {
 		PublicOrigin: m.serviceOrigin,
 		Issuer:       m.oidcIssuer,
 		Bucket:       m.leaseBucket,
+		IsExcluded:   m.core.Circle.IsBoxExcluded,
 		Throttle:     m.core.Gateway.ThrottleVisitor,
 		UsesHeartbeats: func() bool {
 			space, err := m.core.DiskSpace()

@@ -45,6 +45,7 @@ const (
 var (
 	errHidden         = errors.New("the keeper of this box has hidden the service")
 	errTooManyRunners = errors.New("too many runners are connected to this box")
+	errExcluded       = errors.New("this box has left the circle")
 )
 
 // Config holds the dependencies of a Host. All fields are required.
@@ -68,6 +69,8 @@ type Config struct {
 	Issuer       func() string
 	// CheckPublicName returns an error while the box cannot tell what the public name is.
 	CheckPublicName func() error
+	// IsExcluded reports whether the box knows that it has split off or was declared stolen.
+	IsExcluded func() bool
 	// Identify returns what a service is told about a user.
 	Identify func(service.Service, ident.AccountID) (Identity, error)
 	// Throttle waits until n more bytes for a visitor may use this house's uplink.
@@ -183,6 +186,11 @@ func programTransport(dial func(context.Context) (net.Conn, error)) http.RoundTr
 // handleLeaseRequest also activates the S3 key of a run that holds the lease. That key acts for
 // keyOwner.
 func (h *Host) handleLeaseRequest(ctx context.Context, runner *connectedRunner, s site.Site, keyOwner ident.AccountID, req lease.Request) (tunnel.Reply, error) {
+	// The circle that this box has left starts the program elsewhere, although the local replica may
+	// still count as a voter. An error lets the lease expire, and keeps the run's unsaved changes.
+	if h.cfg.IsExcluded() {
+		return tunnel.Reply{}, errExcluded
+	}
 	if req.Op == lease.OpAcquire { // a program keeps the URL and the issuer with which it starts
 		if err := h.cfg.CheckPublicName(); err != nil {
 			return tunnel.Reply{}, fmt.Errorf("read the circle's public name: %w", err)
