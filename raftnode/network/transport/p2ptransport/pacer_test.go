@@ -162,6 +162,19 @@ func TestPacer_AllowsForLongerRoute(t *testing.T) {
 	})
 }
 
+// TestPacer_FillsUplinkDespiteJitter checks that a varying delay, as on Wi-Fi or a cable modem, is
+// not mistaken for a queue.
+func TestPacer_FillsUplinkDespiteJitter(t *testing.T) {
+	withPacingTestEnv(t, false, func(v *pacingTestEnv) {
+		v.SetDefaultLink(transporttest.LinkConfig{Latency: testRTT / 2, Jitter: 20 * time.Millisecond})
+		f := v.startBulkSender(annaBox, bertBox, transport.PriorityNormal)
+		v.measure(5)
+		if shares, _ := v.measure(30, f); shares[0] < 0.9 {
+			t.Error("the line is not full")
+		}
+	})
+}
+
 func TestPacer_YieldsToHouseholdTraffic(t *testing.T) {
 	withPacingTestEnv(t, false, func(v *pacingTestEnv) {
 		f := v.startBulkSender(annaBox, bertBox, transport.PriorityNormal)
