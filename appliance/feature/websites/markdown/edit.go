@@ -28,7 +28,8 @@ type Editor struct{ renderer *Renderer }
 // they were typed.
 func NewEditor() *Editor {
 	engine := goldmark.New(goldmark.WithExtensions(extension.Table, extension.Strikethrough, extension.TaskList))
-	return &Editor{&Renderer{map[string]goldmark.Markdown{i18n.English().Lang(): engine}, maxParseTime}}
+	engines := map[string]func() goldmark.Markdown{i18n.English().Lang(): func() goldmark.Markdown { return engine }}
+	return &Editor{&Renderer{engines, maxParseTime}}
 }
 
 // Fields are the parts of a document that a form shows separately. All but Body are plain text.

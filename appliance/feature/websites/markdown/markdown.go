@@ -8,6 +8,7 @@ import (
 	"errors"
 	"html"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/yuin/goldmark"
@@ -41,25 +42,31 @@ var errTooComplex = errors.New("markdown is too complex for one page")
 // Renderer renders Markdown, with the quotation marks of each supported language. It is safe for
 // concurrent use.
 type Renderer struct {
-	enginesByLang map[string]goldmark.Markdown
+	enginesByLang map[string]func() goldmark.Markdown
 	parseTimeout  time.Duration
 }
 
-// New returns a Renderer for all supported languages.
+// New returns a Renderer for all supported languages. It sets up a language at its first use, because
+// that loads all messages of the language.
 func New() *Renderer {
-	m := &Renderer{map[string]goldmark.Markdown{}, maxParseTime}
+	m := &Renderer{map[string]func() goldmark.Markdown{}, maxParseTime}
 	for _, w := range i18n.Languages() {
-		q := strings.Fields(w.Translate("site-page.quotes"))
-		m.enginesByLang[w.Lang()] = goldmark.New(
-			goldmark.WithExtensions(extension.NewTable(extension.WithTableCellAlignMethod(extension.TableCellAlignAttribute)),
-				extension.Strikethrough, extension.Linkify, extension.TaskList, extension.Footnote,
-				extension.NewTypographer(extension.WithTypographicSubstitutions(map[extension.TypographicPunctuation]string{
-					extension.LeftDoubleQuote: q[0], extension.RightDoubleQuote: q[1], extension.LeftSingleQuote: q[2], extension.RightSingleQuote: q[3],
-				}))),
-			goldmark.WithParserOptions(parser.WithASTTransformers(util.Prioritized(textKeeper{}, 500))),
-			goldmark.WithRendererOptions(goldhtml.WithHardWraps(), renderer.WithNodeRenderers(util.Prioritized(sanitizedHTMLRenderer{}, 500))))
+		m.enginesByLang[w.Lang()] = sync.OnceValue(func() goldmark.Markdown { return newEngine(w) })
 	}
 	return m
+}
+
+// newEngine returns an engine that uses the quotation marks of a language.
+func newEngine(w *i18n.Translator) goldmark.Markdown {
+	q := strings.Fields(w.Translate("site-page.quotes"))
+	return goldmark.New(
+		goldmark.WithExtensions(extension.NewTable(extension.WithTableCellAlignMethod(extension.TableCellAlignAttribute)),
+			extension.Strikethrough, extension.Linkify, extension.TaskList, extension.Footnote,
+			extension.NewTypographer(extension.WithTypographicSubstitutions(map[extension.TypographicPunctuation]string{
+				extension.LeftDoubleQuote: q[0], extension.RightDoubleQuote: q[1], extension.LeftSingleQuote: q[2], extension.RightSingleQuote: q[3],
+			}))),
+		goldmark.WithParserOptions(parser.WithASTTransformers(util.Prioritized(textKeeper{}, 500))),
+		goldmark.WithRendererOptions(goldhtml.WithHardWraps(), renderer.WithNodeRenderers(util.Prioritized(sanitizedHTMLRenderer{}, 500))))
 }
 
 // document is a parsed Markdown document.
@@ -78,7 +85,7 @@ func (r *Renderer) parse(source, lang string) (t document, err error) {
 			err = errTooComplex
 		}
 	}()
-	t = document{source: []byte(source), engine: r.enginesByLang[TranslatorFor(lang).Lang()]}
+	t = document{source: []byte(source), engine: r.enginesByLang[TranslatorFor(lang).Lang()]()}
 	t.root = t.engine.Parser().Parse(text.NewReader(t.source), parser.WithContext(&deadlineContext{Context: parser.NewContext(), deadline: time.Now().Add(r.parseTimeout)}))
 	return t, nil
 }
