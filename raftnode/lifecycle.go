@@ -167,10 +167,6 @@ func (lc *replicaLifecycle) start(rep *replica) error {
 	}
 	if rep.Shard != ident.CircleShard {
 		lc.core.spawn(func(context.Context) { rep.missingChunks.run(rep.replicaCtx) })
-		if lc.core.archive.exists() {
-			lc.core.spawn(func(context.Context) { rep.missingChunks.runArchiveFetcher(rep.replicaCtx) })
-			lc.core.spawn(func(context.Context) { rep.missingChunks.runPeerFetcher(rep.replicaCtx) })
-		}
 		rep.missingChunks.wakeFetcher()
 	}
 	g.wake()

@@ -120,6 +120,11 @@ func (m *missingChunks) chunksCompleteToIndex(applied uint64) uint64 {
 
 // run fetches missing chunks until ctx ends. Chunks that are unavailable are retried later.
 func (m *missingChunks) run(ctx context.Context) {
+	// Most shards never need an archive, and each waiting goroutine would cost them memory.
+	startArchiveQueue := sync.OnceFunc(func() {
+		m.replica.core.spawn(func(context.Context) { m.runArchiveFetcher(ctx) })
+		m.replica.core.spawn(func(context.Context) { m.runPeerFetcher(ctx) })
+	})
 	wait := time.Duration(0)
 	for {
 		var again <-chan time.Time
@@ -138,6 +143,9 @@ func (m *missingChunks) run(ctx context.Context) {
 			wait = slowRetryDelay
 		} else if m.awaitsArchive() {
 			wait = fetchQueuePruneInterval
+		}
+		if m.awaitsArchive() {
+			startArchiveQueue()
 		}
 	}
 }
