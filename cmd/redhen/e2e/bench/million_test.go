@@ -70,6 +70,9 @@ func TestMillion_StartSearchAndStop(t *testing.T) {
 	}
 	browser := d.newWebSession(t)
 	printMeasurement("million_search_after_start", milliseconds(timeCall(d.searchFunc(t, browser, unmatchedQuery, ""))), "ms", baseline)
+	printMeasurement("million_search_many_after_start", milliseconds(medianDuration(11, d.searchFunc(t, browser, ".jpg", "folder 0"))), "ms", baseline)
+	// The box checks its database after a start. The baseline had the processor to itself.
+	b.process().waitUntilIdle(t)
 	printMeasurement("million_search_none", milliseconds(medianDuration(11, d.searchFunc(t, browser, unmatchedQuery, ""))), "ms", baseline)
 	printMeasurement("million_search_one", milliseconds(medianDuration(11, d.searchFunc(t, browser, name, folder))), "ms", baseline)
 	printMeasurement("million_search_many", milliseconds(medianDuration(11, d.searchFunc(t, browser, ".jpg", "folder 0"))), "ms", baseline)

@@ -116,6 +116,17 @@ func (p processID) cpuTimeDuring(t *testing.T, fn func()) time.Duration {
 	return p.cpuTime(t) - before
 }
 
+// waitUntilIdle returns once the process has used less than 5 % of a core for two seconds.
+func (p processID) waitUntilIdle(t *testing.T) {
+	const period = 2 * time.Second
+	eventually(t, func() error {
+		if spent := p.cpuTimeDuring(t, func() { time.Sleep(period) }); spent > period/20 {
+			return fmt.Errorf("process %d used %v of CPU time in %v", p, spent, period)
+		}
+		return nil
+	})
+}
+
 // anonMemoryMiB returns the resident anonymous memory of the process in MiB. The kernel cannot
 // reclaim this memory.
 func (p processID) anonMemoryMiB(t *testing.T) float64 {
