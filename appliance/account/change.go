@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/ed25519"
 	"fmt"
-	"math/rand/v2"
 
 	"redhen/provision/ident"
 	"redhen/provision/roster"
@@ -111,29 +110,12 @@ func (a *Authenticator) EndAllSessions(id ident.AccountID) (circlestate.PutAccou
 	if err != nil {
 		return circlestate.PutAccount{}, err
 	}
-	step, err := a.sessionEpochStep()
+	now := a.cfg.CircleTime()
+	err = a.readCircleState(func(v circlestate.View) { user.SessionEpoch += v.SessionEpochStep(now) })
 	if err != nil {
 		return circlestate.PutAccount{}, err
 	}
-	user.SessionEpoch += step
 	return circlestate.PutAccount{Account: user, IfVersion: user.ModifiedAtIndex}, nil
-}
-
-// sessionEpochStep returns by how much a SessionEpoch must increase to end all sessions. After a
-// restore or a takeover, a lost box may have issued sessions with epochs that the circle has
-// forgotten. While those sessions count, the step is large, and random in case of a second restore.
-func (a *Authenticator) sessionEpochStep() (uint64, error) {
-	const minJump = 1 << 16 // one-time codes have 32 bits for the epoch
-	step := uint64(1)
-	now := a.cfg.CircleTime()
-	err := a.readCircleState(func(v circlestate.View) {
-		for _, box := range v.Roster().AllBoxes() {
-			if box.Status == roster.StatusLost && isInGracePeriod(box, now) {
-				step = minJump + rand.Uint64N(minJump)
-			}
-		}
-	})
-	return step, err
 }
 
 // UnlockKeeperKey decrypts an account's keeper key, with which a keeper signs membership changes,

@@ -19,10 +19,6 @@ const (
 	SessionLifetime = revocation.MaxTokenLifetime
 	// sessionRenewalAge is the age at which a session token should be replaced with a new one.
 	sessionRenewalAge = 7 * 24 * time.Hour
-	// lostBoxGracePeriod is how long the sessions that a box issued stay valid after the keepers
-	// declare the box permanently lost. It gives the other boxes time to renew those sessions, so
-	// that nobody is logged out when a box is destroyed, for example in a fire.
-	lostBoxGracePeriod = 7 * 24 * time.Hour
 	// maxClockSkew is how far the clock of another box may be ahead.
 	maxClockSkew = 24 * time.Hour
 
@@ -232,14 +228,9 @@ func (a *Authenticator) isTrustedIssuer(box roster.Box, c sessionClaims, now tim
 	case roster.StatusSplitOff, roster.StatusStolen:
 		return box.ID == a.cfg.BoxKey.BoxID()
 	case roster.StatusLost:
-		return c.Issued < box.LeftAt && isInGracePeriod(box, now)
+		return c.Issued < box.LeftAt && circlestate.IsInGracePeriod(box, now)
 	}
 	return false
-}
-
-// isInGracePeriod reports whether the sessions that a lost box has issued are still valid.
-func isInGracePeriod(lost roster.Box, now time.Time) bool {
-	return now.Before(time.UnixMilli(lost.LeftAt).Add(lostBoxGracePeriod))
 }
 
 // RenewSession verifies a token and returns a new token for the same session, signed by this box.

@@ -126,7 +126,7 @@ func TestSession_IssuedByDepartedBox(t *testing.T) {
 			if _, err := w.authenticatorOnBox(3).VerifySession(w.issueSession(3, "hen1")); (err == nil) != (tt.kind == roster.KindSplit || tt.kind == roster.KindDeclareStolen) {
 				t.Errorf("at the box itself: %v", err)
 			}
-			w.advanceClock(lostBoxGracePeriod)
+			w.advanceClock(circlestate.LostBoxGracePeriod)
 			if _, err := w.authenticatorOnBox(1).VerifySession(token); !errors.Is(err, ErrInvalidSession) {
 				t.Errorf("a week later: got %v, want ErrSession", err)
 			}

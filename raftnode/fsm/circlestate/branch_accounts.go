@@ -8,6 +8,10 @@ import (
 	"redhen/provision/ident"
 )
 
+// passwordChangesMinFormatLevel is the format level from which the changes of a password decide a
+// conflict, instead of the SessionEpoch.
+const passwordChangesMinFormatLevel = 5
+
 // mergeActiveAccount merges an account that is active on both sides. It is a in the diverged circle
 // state and t in the target.
 func (b *branchDiff) mergeActiveAccount(a, t Account) {
@@ -47,8 +51,13 @@ func (b *branchDiff) mergePasswordAndName(a, t Account) {
 	d, next := &settingsDiff{b: b, source: accountSettings(a), target: accountSettings(t)}, t
 	_, isKeeper := b.target.Roster().KeeperKey(a.ID)
 	keepsKey, isNewer := isKeeper && !a.KeeperKey.Equal(t.KeeperKey), a.SessionEpoch > t.SessionEpoch
-	side := d.changedSide(circleHistoryKey(settingPassword, string(a.ID)), sourceSideIf(isNewer))
-	takesPassword := pick(side, true, false, len(a.PasswordRecord) == 0 || isNewer && len(t.PasswordRecord) > 0)
+	passwordKey := circleHistoryKey(settingPassword, string(a.ID))
+	side := d.changedSide(passwordKey, sourceSideIf(isNewer))
+	hasMoreChanges := isNewer // the epoch also counts logouts, and can jump
+	if b.target.FormatLevel() >= passwordChangesMinFormatLevel {
+		hasMoreChanges = d.isChangedMoreOftenInSource(passwordKey)
+	}
+	takesPassword := pick(side, true, false, len(a.PasswordRecord) == 0 || hasMoreChanges && len(t.PasswordRecord) > 0)
 	takesPassword = takesPassword && !bytes.Equal(a.PasswordRecord, t.PasswordRecord) && !(keepsKey && b.stage == duringReunion)
 	if takesPassword {
 		next.PasswordRecord, next.SealedKeeperKey = a.PasswordRecord, nil // the new password cannot unlock the existing private key

@@ -62,6 +62,13 @@ func (d *settingsDiff) changedSide(key []byte, guess changedSide) changedSide {
 	return side
 }
 
+// isChangedMoreOftenInSource compares how many changes of a setting each side has that the other lacks.
+func (d *settingsDiff) isChangedMoreOftenInSource(key []byte) bool {
+	source := d.b.source.settingHistory(key, d.source)
+	target := d.b.target.settingHistory(key, d.target)
+	return source.countUnseenBy(target) > target.countUnseenBy(source)
+}
+
 // addCommand adds c if isNeeded is true. It marks the compared changes as merged in any case, so
 // that a lagging box of the source's side does not bring them a second time. If they conflict, it
 // tells the given user about the record with the given name.

@@ -101,6 +101,17 @@ func (h ChangeHistory) hasSeen(o ChangeHistory) bool {
 	return len(o) == 0 || slices.Contains(h, o.lastChangeID())
 }
 
+// countUnseenBy returns the number of changes in h after the last one that the history o has too.
+func (h ChangeHistory) countUnseenBy(o ChangeHistory) (n int) {
+	for _, id := range slices.Backward(h) {
+		if slices.Contains(o, id) {
+			break
+		}
+		n++
+	}
+	return n
+}
+
 // membersOrLinksWithHistory returns the account IDs (if setting is settingMember) or share link
 // hashes (if it is settingLink) that have a change history in a space. The result includes removed
 // members and deleted links.

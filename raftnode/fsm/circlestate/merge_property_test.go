@@ -636,3 +636,30 @@ func TestReunion_EndsSessionsOfADiscardedKeeperPassword(t *testing.T) {
 		}
 	}
 }
+
+// One side changes a password twice. The other changes it once, and logs out everywhere after losing a box.
+func TestMerges_KeepThePasswordThatWasChangedMoreOften(t *testing.T) {
+	user := accountIDOf("a")
+	// The released rules of level 4 compare the session epochs.
+	for level, want := range map[uint64]string{4: "changed once", 5: "changed twice"} {
+		base := newFullCircle(t, level)
+		for _, k := range mergeKinds {
+			for _, isSwapped := range []bool{false, true} {
+				target, source := k.diverge(t, base)
+				twice, once := target, source
+				if isSwapped {
+					twice, once = source, target
+				}
+				twice.do(twice.setPassword(user, "leaked"))
+				twice.do(twice.setPassword(user, "changed twice"))
+				once.do(once.setPassword(user, "changed once"))
+				once.do(once.editUser(user, func(a *Account) { a.SessionEpoch += 1 << 16 }))
+				highestEpoch := once.account(user).SessionEpoch
+				k.merge(target, source)
+				if got := target.account(user); string(got.PasswordRecord) != want || got.SessionEpoch <= highestEpoch {
+					t.Errorf("%s at level %d: the password is %q, and the epoch %d", k.name, level, got.PasswordRecord, got.SessionEpoch)
+				}
+			}
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"time"
 
 	"redhen/provision/ident"
 	"redhen/provision/roster"
@@ -147,22 +148,14 @@ func (t *txn) revokeCredential(o CredentialOrigin) ResultCode {
 		a.AppPasswords = slices.DeleteFunc(a.AppPasswords, func(d AppPassword) bool { return d.CreatedAt >= o.CreatedAt })
 		a.Passkeys = slices.DeleteFunc(a.Passkeys, func(p Passkey) bool { return p.CreatedAt >= o.CreatedAt })
 		a.PasswordRecord = nil
-		a.SessionEpoch += t.revocationEpochStep()
+		step := uint64(1)
+		if t.FormatLevel() >= discardedPasswordMinFormatLevel {
+			step = t.SessionEpochStep(time.UnixMilli(t.cmd.Time))
+		}
+		a.SessionEpoch += step
 		t.putAccount(a)
 		t.dropBoxTransferPetitionsTo(a)
 		return Done
 	}
 	return Invalid
-}
-
-// revocationEpochStep returns by how much the revocation of a password increases a SessionEpoch. After
-// a restore or a takeover, a lost box may have issued sessions with epochs that the circle has
-// forgotten, and a small step would make those sessions valid again.
-func (t *txn) revocationEpochStep() uint64 {
-	const jump = 1 << 15 // below the steps with which package account ends all sessions
-	isLost := func(b roster.Box) bool { return b.Status == roster.StatusLost }
-	if t.FormatLevel() >= discardedPasswordMinFormatLevel && slices.ContainsFunc(t.roster.AllBoxes(), isLost) {
-		return jump
-	}
-	return 1
 }

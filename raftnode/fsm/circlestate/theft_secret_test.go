@@ -145,6 +145,8 @@ func TestTheft_RevokingAPasswordSkipsTheEpochsOfALostBox(t *testing.T) {
 		side{c, m[2], nil}.do(s.setPassword(user.account, "set at the stolen box"))
 		s.do(rosterCommand(c.lostBoxChange(m[3], m[0], m[1])))
 		c.declareStolen(m[2], m[0], m[1])
+		lost, _ := c.view().Roster().Box(m[3].boxID())
+		c.now = lost.LeftAt // its sessions still count
 		before := c.account(user.account).SessionEpoch
 		password := CredentialRef{Kind: CredPassword, Account: user.account}
 		s.do(Command{ReviewCredential: &ReviewCredential{Ref: password, Reviewer: m[0].account, ShouldRevoke: true}})
