@@ -97,9 +97,16 @@ func (t programTree) source(ctx context.Context) (_ snapshot.Info, isGoingBack b
 	return source, isGoingBack
 }
 
+// currentDataName is the name of the archive that the compose file uses, without its extension.
+const currentDataName = "data"
+
 // dataEntry returns the archive of a snapshot in the named one of [programTree.stores].
 func dataEntry(name string, info snapshot.Info, store string) export.Entry {
-	return export.Entry{Path: fmt.Sprintf("/data/%d/%s", info.Seq, store), Name: name + ".tar"}
+	kind := "other-data"
+	if name == currentDataName {
+		kind = "data"
+	}
+	return export.Entry{Path: fmt.Sprintf("/%s/%d/%s", kind, info.Seq, store), Name: name + ".tar"}
 }
 
 // List implements [export.Tree].
@@ -109,9 +116,9 @@ func (t programTree) List(ctx context.Context, _, _ string) ([]export.Entry, err
 		list = append(list, export.Entry{Path: "/image/" + file.Digest + "/" + file.Name, Name: file.FileName})
 	}
 	// The images and the settings have gone back already, so data.tar must be the data that fits them.
-	newestName := "data"
+	newestName := currentDataName
 	if source, isGoingBack := t.source(ctx); isGoingBack {
-		list = append(list, dataEntry("data", source, ""))
+		list = append(list, dataEntry(currentDataName, source, ""))
 		newestName = "data before going back"
 	}
 	stores, err := t.stores(ctx)
@@ -148,7 +155,7 @@ func (t programTree) Open(ctx context.Context, path string, _ bool) (io.ReadClos
 		return export.OpenStream(ctx, func(ctx context.Context, w io.Writer) error {
 			return image.WriteArchive(ctx, service.Objects(t.space), digest, cmp.Or(name, "localhost/program:export"), source.Label.Architecture, w)
 		})
-	case "data":
+	case "data", "other-data":
 		number, name, _ := strings.Cut(rest, "/")
 		seq, _ := strconv.ParseUint(number, 10, 64) // no snapshot has the number zero
 		stores, err := t.stores(ctx)
@@ -158,9 +165,14 @@ func (t programTree) Open(ctx context.Context, path string, _ bool) (io.ReadClos
 		} else if !t.hasRoom(int64(t.service.Program.DiskMiB) << 20) {
 			return nil, 0, service.ErrNoRoom
 		}
-		return export.OpenStream(ctx, func(ctx context.Context, w io.Writer) error {
-			return snapshot.WriteTar(ctx, stores[i].Store, seq, t.tempDir, w)
-		})
+		data := hosting.DataExport{
+			Store:           stores[i].Store,
+			Seq:             seq,
+			Program:         *t.service.Program,
+			FillsNewFolders: kind == "data",
+			TempDir:         t.tempDir,
+		}
+		return export.OpenStream(ctx, data.WriteTar)
 	}
 	return nil, 0, space.ErrNotFound
 }

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"slices"
+
+	"redhen/provision/ident"
 )
 
 // LibraryFoldersMinFormatLevel is the format level from which a circle stores
@@ -25,6 +27,9 @@ type LibraryFolders struct {
 	// Names chooses the top-level folders with these names, so that a folder can be chosen before it
 	// exists.
 	Names []string `cbor:"3,keyasint,omitempty"`
+	// IsPaused means that a loss of files has withdrawn the owner's choice. The other fields are then
+	// empty, so the member gets no photos until the owner chooses again.
+	IsPaused bool `cbor:"4,keyasint,omitempty"`
 }
 
 // IsLimited reports whether some folders are not chosen. f may be nil.
@@ -39,7 +44,11 @@ func (f *LibraryFolders) intersect(o *LibraryFolders) *LibraryFolders {
 	if !o.IsLimited() {
 		return f
 	}
-	return &LibraryFolders{IDs: commonElements(f.IDs, o.IDs), Names: commonElements(f.Names, o.Names)}
+	return &LibraryFolders{
+		IDs:      commonElements(f.IDs, o.IDs),
+		Names:    commonElements(f.Names, o.Names),
+		IsPaused: f.IsPaused || o.IsPaused,
+	}
 }
 
 func commonElements[T comparable](a, b []T) (both []T) {
@@ -55,7 +64,9 @@ func (f *LibraryFolders) check() error {
 	if f == nil {
 		return nil
 	}
-	if max(len(f.IDs), len(f.Names)) > MaxLibraryFolders || f.IsAll && len(f.IDs)+len(f.Names) > 0 {
+	namesFolders := len(f.IDs)+len(f.Names) > 0
+	isContradictory := f.IsAll && namesFolders || f.IsPaused && (f.IsAll || namesFolders)
+	if max(len(f.IDs), len(f.Names)) > MaxLibraryFolders || isContradictory {
 		return errOutOfBounds
 	}
 	var errs []error
@@ -82,4 +93,22 @@ func (m ShareMember) withoutChosenFolders() ShareMember {
 	}
 	m.Folders = nil
 	return m
+}
+
+// pauseLibrary pauses the library share of a space that has lost all or a part of its file list. That
+// list said which photos were hidden and which folders were left out of Photos. A sync app that uploads
+// the files again does not know, and would share them.
+func (t *txn) pauseLibrary(space ident.ShardID) {
+	if t.FormatLevel() < LibraryFoldersMinFormatLevel {
+		return
+	}
+	sp, exists := t.Space(space)
+	library := t.storedShare(space, [16]byte{})
+	if !exists || len(library.Members) == 0 {
+		return
+	}
+	for i := range library.Members {
+		library.Members[i].Folders = &LibraryFolders{IsPaused: true}
+	}
+	t.putShare(sp, library)
 }

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"redhen/provision/ident"
 )
 
 // shareChosen returns the command that shares some folders of the library of user a.
@@ -92,5 +94,39 @@ func TestLibraryFolders_AddedAtAStolenBoxAreReviewed(t *testing.T) {
 	}
 	if !slices.Equal(reviewed, []string{"c"}) {
 		t.Errorf("the rights of %q are reviewed, want only c", reviewed)
+	}
+}
+
+func TestLibraryFolders_PauseAfterALossOfTheFileList(t *testing.T) {
+	damage := func(s side, space ident.ShardID) {
+		s.do(Command{LogEvent: DataLossEvent{Space: space}.ToEvent()})
+	}
+	restart := func(s side, space ident.ShardID) {
+		p, _ := s.view().Placement(space)
+		s.do(Command{MarkSpaceLost: &MarkSpaceLost{Space: space, IfVersion: p.ModifiedAtIndex}})
+		p, _ = s.view().Placement(space)
+		s.do(Command{ResetLostSpace: &ResetLostSpace{space, p.ModifiedAtIndex, s.by.boxID(), p.NextReplicaID}})
+	}
+	for _, lose := range []func(side, ident.ShardID){damage, restart} {
+		for level, want := range map[uint64]*LibraryFolders{4: nil, 5: {IsPaused: true}} {
+			s := newFullCircle(t, level)
+			s.do(shareLibrary("b", 0), shareLibrary("c", 7))
+			lose(s, otherAlbumID)
+			s.wantLibraries(map[string]*LibraryFolders{"b": nil, "c": nil})
+			lose(s, personalSpaceID)
+			s.wantLibraries(map[string]*LibraryFolders{"b": want, "c": want})
+		}
+	}
+}
+
+func TestLibraryFolders_PauseSurvivesAMerge(t *testing.T) {
+	base := newFullCircle(t, 5)
+	base.do(shareLibrary("b", 0), shareLibrary("c", 0))
+	for _, k := range mergeKinds {
+		target, source := k.diverge(t, base)
+		source.do(Command{LogEvent: DataLossEvent{Space: personalSpaceID}.ToEvent()})
+		target.do(shareChosen("b", LibraryFolders{Names: []string{"Photos"}}))
+		k.merge(target, source)
+		target.wantLibraries(map[string]*LibraryFolders{"b": {IsPaused: true}, "c": {IsPaused: true}})
 	}
 }

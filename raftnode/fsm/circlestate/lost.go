@@ -128,6 +128,7 @@ func (r *ResetLostSpace) apply(t *txn) ResultCode {
 	}
 	t.putPlacement(s.ID, Placement{Replicas: r.initialReplicas(), NextReplicaID: r.NewReplicaID + 1, Era: p.Era + 1, EraFirstReplica: r.NewReplicaID, LastResetEra: p.Era + 1})
 	t.markSpaceRegained(s.ID)
+	t.pauseLibrary(s.ID)
 	t.logSpaceEvent(s, "anew")
 	return Done
 }

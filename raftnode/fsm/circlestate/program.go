@@ -81,7 +81,22 @@ type Variable struct {
 type GoBack struct {
 	Snapshot  uint64 `cbor:"1,keyasint,omitempty"`
 	RequestID string `cbor:"2,keyasint,omitempty"`
+
+	// The remaining fields require GoBackMergeMinFormatLevel. With them, a box can tell whether the
+	// request still applies to the data that a merge has kept.
+
+	// SnapshotTime tells the snapshot from one with the same number in another history. It is in Unix
+	// milliseconds.
+	SnapshotTime int64 `cbor:"3,keyasint,omitempty"`
+	// Sequence is higher than that of all earlier requests in the same history, and starts at 1.
+	Sequence uint64 `cbor:"4,keyasint,omitempty"`
 }
+
+// GoBackMergeMinFormatLevel is the format level from which a [GoBack] survives a merge.
+const GoBackMergeMinFormatLevel = 5
+
+// SurvivesMerge reports whether the request has the fields that require [GoBackMergeMinFormatLevel].
+func (g GoBack) SurvivesMerge() bool { return g.Sequence != 0 || g.SnapshotTime != 0 }
 
 // ProgramSecretsDir returns the name below which the vault stores the secrets of a service.
 func ProgramSecretsDir(service ident.ShardID) string {
@@ -198,7 +213,12 @@ func (b *branchDiff) mergeProgram(d *settingsDiff, m, t Space, guess changedSide
 	default:
 		next.IsStopped, d.hasConflict = true, true
 	}
-	next.GoBack = GoBack{} // the number of a snapshot has a meaning only on its own side
+	// A program that was running in the source has gone back already. If its data loses in the merge,
+	// the request must not take the target's data back too.
+	mayBePending := next.IsStopped || target != nil && next.GoBack == target.GoBack
+	if !mayBePending || !next.GoBack.SurvivesMerge() {
+		next.GoBack = GoBack{} // the number of a snapshot alone has a meaning only on its own side
+	}
 	return &next, true
 }
 

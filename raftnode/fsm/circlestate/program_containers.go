@@ -242,6 +242,9 @@ func (p Program) RequiredLevel() uint64 {
 	if hasOptions || len(p.Sides) > 0 || len(p.Placeholders) > 0 {
 		return ContainersMinFormatLevel
 	}
+	if p.GoBack.SurvivesMerge() {
+		return GoBackMergeMinFormatLevel
+	}
 	return ProgramMinFormatLevel
 }
 

@@ -25,7 +25,7 @@ func (s side) editProgram(edit func(*Program)) Command {
 func (s side) setProgram(port int) {
 	id := fmt.Sprintf("%016x", port)
 	s.do(putValue("value/"+ProgramSecretsDir(serviceID)+"/"+id, fmt.Sprint("secret ", port)))
-	s.do(s.editProgram(func(p *Program) { p.Port, p.SecretsID, p.GoBack = port, id, GoBack{7, id} }))
+	s.do(s.editProgram(func(p *Program) { p.Port, p.SecretsID, p.GoBack = port, id, GoBack{Snapshot: 7, RequestID: id} }))
 }
 
 // describeProgram returns the port, the secrets and whether the program is stopped or must go back.
@@ -125,6 +125,40 @@ func TestBranchMerge_KeepsProgramWithItsSecrets(t *testing.T) {
 			t.Errorf("%s: %q, want %q", tc.name, target.describeProgram(), tc.want)
 		}
 	}
+}
+
+func TestBranchMerge_KeepsARequestToGoBackThatMayBePending(t *testing.T) {
+	request := GoBack{Snapshot: 7, RequestID: "request", SnapshotTime: 1000, Sequence: 1}
+	goBack := func(p *Program) { p.GoBack = request }
+	stopAndGoBack := func(p *Program) {
+		p.IsStopped = true
+		p.GoBack = request
+	}
+	addMemory := func(p *Program) { p.MemoryMiB++ }
+	keep := func(*Program) {}
+	base := newFullCircle(t, 5)
+	for _, tc := range []struct {
+		name                   string
+		common, target, source func(*Program)
+		want                   GoBack
+	}{
+		{"before the histories diverged", stopAndGoBack, keep, addMemory, request},
+		{"in the circle", keep, goBack, addMemory, request},
+		{"in the branch, while stopped", keep, keep, stopAndGoBack, request},
+		{"in the branch, which has carried it out", keep, keep, goBack, GoBack{}},
+	} {
+		common, _ := base.fork(t)
+		common.do(common.editProgram(tc.common))
+		target, source := common.fork(t)
+		target.do(target.editProgram(tc.target))
+		source.do(source.editProgram(tc.source))
+		target.mergeBranch(source.by, source.testCircle, true)
+		if got := target.space(serviceID).Program().GoBack; got != tc.want {
+			t.Errorf("%s: the request is %+v", tc.name, got)
+		}
+	}
+	old := newFullCircle(t, 4)
+	old.applyExpect(CircleLevelTooLow, old.by, old.editProgram(goBack))
 }
 
 func TestSplit_StopsProgramOnSideThatLeaves(t *testing.T) {

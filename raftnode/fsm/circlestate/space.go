@@ -109,6 +109,9 @@ func (s *SetPlacement) apply(t *txn) ResultCode {
 }
 
 func (e *Event) apply(t *txn) ResultCode {
+	if loss, isLoss := e.AsDataLossEvent(); isLoss {
+		t.pauseLibrary(loss.Space)
+	}
 	t.logEvent(*e)
 	return Done
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -85,18 +84,6 @@ func (c *workingCopy) prepare(ctx context.Context, t target) error {
 // source returns the snapshot from which the program continues.
 func (c *workingCopy) source(ctx context.Context, t target) (_ snapshot.Info, isGoingBack bool, _ error) {
 	return FindSource(ctx, c.store, t.Service.Program.GoBack)
-}
-
-// FindSource returns the snapshot from which a program continues. That is the newest one, unless no box
-// has carried out the request to go back yet.
-func FindSource(ctx context.Context, store objects.Store, request circlestate.GoBack) (_ snapshot.Info, isGoingBack bool, _ error) {
-	head, err := snapshot.Head(ctx, store)
-	saved, _ := DecodeLabel(head.Label) // an unreadable label names no request
-	if request.RequestID == "" || request.RequestID == saved.GoBack.RequestID || err != nil && !errors.Is(err, snapshot.ErrDamaged) {
-		return head, false, err
-	}
-	earlier, err := snapshot.Lookup(ctx, store, request.Snapshot)
-	return earlier, true, err
 }
 
 // openData opens the data disk. It replaces a disk of another size, but not while that disk may hold

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"io"
 	"io/fs"
@@ -127,7 +126,10 @@ func (m *Manager) GoBack(ctx context.Context, user ident.AccountID, name, id str
 			return service.Snapshot{}, explainSnapshotError(err)
 		}
 	}
-	saved.GoBack = circlestate.GoBack{Snapshot: info.Seq, RequestID: rand.Text()}
+	saved.GoBack, err = hosting.NewGoBack(ctx, m.store(s), info, s.Program.GoBack, m.formatLevel())
+	if err != nil {
+		return service.Snapshot{}, err
+	}
 	err = m.cfg.Services.SetProgram(ctx, user, name, func(p *circlestate.Program) error {
 		saved.IsStopped = p.IsStopped
 		*p = saved

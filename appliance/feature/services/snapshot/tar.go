@@ -25,6 +25,12 @@ const maxTarZeros = 5 << 30
 // collects the pages in one file in tempDir, and needs no privileges. If the snapshot cannot be
 // read, nothing is written to w.
 func WriteTar(ctx context.Context, store Store, seq uint64, tempDir string, w io.Writer) error {
+	return WriteRearrangedTar(ctx, store, seq, tempDir, w, nil)
+}
+
+// WriteRearrangedTar is like [WriteTar], but first lets rearrange, unless it is nil, move and remove
+// entries and confine links. The edit that it gets can neither add content nor be stored.
+func WriteRearrangedTar(ctx context.Context, store Store, seq uint64, tempDir string, w io.Writer, rearrange func(*Edit) error) error {
 	pages, err := createUnnamed(tempDir)
 	if err != nil || seq == 0 {
 		pages.Close()
@@ -43,6 +49,9 @@ func WriteTar(ctx context.Context, store Store, seq uint64, tempDir string, w io
 	if err == nil {
 		err = budget.Reserve(ctx, min(indexMemory(index, count), budget.MaxListingBytes))
 	}
+	if err == nil && rearrange != nil {
+		index, err = index.rearranged(rearrange)
+	}
 	archive, firstPaths, zerosLeft := tar.NewWriter(w), map[*file]string{}, int64(maxTarZeros)
 	for i := 0; i < len(index) && err == nil; i++ {
 		h := tarHeader(index[i], firstPaths)
@@ -58,6 +67,17 @@ func WriteTar(ctx context.Context, store Store, seq uint64, tempDir string, w io
 		return err
 	}
 	return archive.Close()
+}
+
+func (l listing) rearranged(rearrange func(*Edit) error) (listing, error) {
+	edit := &Edit{entries: make(map[string]entry, len(l))}
+	for _, e := range l {
+		edit.entries[e.path] = e
+	}
+	err := rearrange(edit)
+	result := listing(slices.AppendSeq(l[:0], maps.Values(edit.entries)))
+	result.sort()
+	return result, err
 }
 
 // indexMemory estimates the memory of an index that locates pageCount pages.
