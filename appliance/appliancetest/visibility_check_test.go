@@ -113,7 +113,7 @@ func (s *visibilityStory) sharesOf(login string) []*modelItem {
 func (s *visibilityStory) startPages(login string) []string {
 	pages := []string{
 		"/", "/circle", "/circle/log", "/storage", "/shared", "/shared/activity", "/links", "/albums", "/albums/yours", "/albums/restore",
-		"/storage/largest", "/storage/videos", "/storage/screenshots", "/removed",
+		"/storage/largest", "/storage/videos", "/storage/screenshots", "/removed", "/albums/recovered",
 		"/photos/partner", "/photos/duplicates", "/photos/left-out",
 		"/photos/hidden", "/photos/recent", "/photos/search", "/photos?q=" + markerPrefix,
 		"/files/" + login, "/files/" + login + "?q=" + markerPrefix, "/files/" + login + "?view=recent", "/removed/" + login,

@@ -55,7 +55,7 @@ func (a *app) backupGiveUpCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := a.confirm(describeRecovery(r) + "\n" + i18n.English().Translate("recovery.dismiss.text")); err != nil {
+			if err := a.confirm(describeOffers(r) + "\n" + i18n.English().Translate("recovery.dismiss.text")); err != nil {
 				return err
 			}
 			return a.dismissRecovery(cmd.Context(), user)
@@ -97,7 +97,20 @@ func (a *app) recoverFiles(ctx context.Context, user api.UserRequest, r backupap
 	return r, err
 }
 
+// describeRecovery describes the offers, and says what their owner must check after accepting them.
 func describeRecovery(r backupapi.BackupRecovery) string {
+	tr := i18n.English()
+	lines := []string{describeOffers(r)}
+	if r.Has(backupapi.RecoveryDone) {
+		lines = append(lines, tr.Translate("recovery.afterwards"))
+	}
+	if slices.ContainsFunc(r.Offers, func(o backupapi.RecoveryOffer) bool { return !o.IsService }) {
+		lines = append(lines, tr.Translate("recovery.hides-photos"))
+	}
+	return strings.Join(lines, "\n")
+}
+
+func describeOffers(r backupapi.BackupRecovery) string {
 	tr := i18n.English()
 	var lines []string
 	for _, o := range r.Offers {

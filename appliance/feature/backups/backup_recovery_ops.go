@@ -19,20 +19,24 @@ import (
 func (m *Module) addRecovery(album *albums.Module) {
 	c := m.core
 	m.recovery = lostfiles.New(lostfiles.Config{
-		Box:               c.BoxID,
-		Node:              c.Node,
-		Vault:             c.Vault,
-		Backups:           m.Service,
-		Spaces:            &c.Spaces,
-		MayBeWithdrawn:    album.Albums.MayBeWithdrawn,
-		StopSharingPhotos: album.Albums.EndLibraryShares,
-		TempPath:          tempPath(c, "recovery"),
-		RestoredAt:        func() time.Time { return rebuild.Records{Vault: c.Vault}.Get().RestoredAt },
-		DescribeError:     describeError,
-		Logger:            c.Log,
+		Box:           c.BoxID,
+		Node:          c.Node,
+		Vault:         c.Vault,
+		Backups:       m.Service,
+		Spaces:        &c.Spaces,
+		Albums:        album.Albums,
+		TempPath:      tempPath(c, "recovery"),
+		RestoredAt:    func() time.Time { return rebuild.Records{Vault: c.Vault}.Get().RestoredAt },
+		DescribeError: describeError,
+		Logger:        c.Log,
 	})
 	m.Operations = append(m.Operations, BackupRecoveries{Circle: c.Circle, Manager: m.recovery}.Operations()...)
-	m.Pages = append(m.Pages, c.PagesWithKey(fetchui.RecoveryPages{Report: m.recovery.Report, LocalTime: c.LocalTime})...)
+	pages := fetchui.RecoveryPages{
+		Report:                 m.recovery.Report,
+		SpacesWithHiddenPhotos: m.recovery.SpacesWithHiddenPhotos,
+		LocalTime:              c.LocalTime,
+	}
+	m.Pages = append(m.Pages, c.PagesWithKey(pages)...)
 	m.Workers = append(m.Workers, core.Worker{Name: "lost files in backups", Run: m.recovery.Run})
 }
 

@@ -4,17 +4,24 @@ package backups_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/backups/backup"
 	"redhen/appliance/feature/backups/backupapi"
 	"redhen/appliance/feature/backups/backupstest"
+	"redhen/appliance/files/audience"
 	"redhen/appliance/files/space"
+	"redhen/appliance/files/trash"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/media/photometa"
+	"redhen/appliance/media/phototest"
 	"redhen/provision/testtier/testkit"
+	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -65,14 +72,40 @@ func (e albumEnv) recoverSpacesOfRobin() {
 	e.awaitOffer("robin", backupapi.RecoveryDone)
 }
 
-// Robin's album is lost. Anna has taken one of her photos out of it after the last backup.
-func TestRecovery_AlbumKeepsItsCommentsAndWithdrawals(t *testing.T) {
+// checkPhotos opens the page with a user's photos that have come back, from the card on their home page.
+func (e browseEnv) checkPhotos(login string) pagetest.Response {
+	e.t.Helper()
+	return e.box.LoggedInBrowser(login).Get("/").WantText("@recovery.check").Click("@recovery.check.button")
+}
+
+// shareAgain ticks the photos with the given names on that page, and shares the others.
+func shareAgain(page pagetest.Response, hidden ...string) pagetest.Response {
+	var ticks []string
+	for _, name := range hidden {
+		for _, row := range strings.Split(page.Body, `name="hide" value="`)[1:] {
+			id, rest, _ := strings.Cut(row, `"`)
+			label, _, _ := strings.Cut(rest, "</label>")
+			if strings.Contains(label, name) {
+				ticks = append(ticks, "hide", id)
+			}
+		}
+	}
+	return page.Submit("@brought-back.share", ticks...)
+}
+
+// Robin's album is lost. After the last backup, Anna has deleted a photo that she had uploaded there,
+// and Bela, who is no member, has withdrawn one that Robin had added from her files.
+func TestRecovery_AlbumShowsPhotosOnceTheirOwnersShareThemAgain(t *testing.T) {
 	withAlbumEnv(t, "robin", "anna", func(e albumEnv) {
 		t, ctx, albums := e.t, e.t.Context(), albumsOf(e.box)
-		anna, robin := e.files("anna"), e.files("robin").Account()
-		e.writePhotos("anna", "/shown", "/withdrawn")
+		anna, bela, robin := e.files("anna"), e.files("bela"), e.files("robin").Account()
+		e.writePhotos("anna", "/shown")
+		e.writePhotos("bela", "/lent", "/withdrawn")
 		testkit.Value(album.CopyFiles(ctx, e.viewOf("anna"), "/", anna, "/shown.jpg"))
-		others := []album.SourceFile{{FS: anna, Path: "/withdrawn.jpg"}}
+		for _, name := range []string{"/regretted.jpg", "/regretted.mov", "/notes.txt"} {
+			testkit.Value(e.viewOf("anna").Put(ctx, name, strings.NewReader(name), space.PutOptions{}))
+		}
+		others := []album.SourceFile{{FS: bela, Path: "/lent.jpg"}, {FS: bela, Path: "/withdrawn.jpg"}}
 		testkit.Value(albums.AddOthersPhotos(ctx, robin, e.album.SpaceName, others, func(album.SourceFile, string) {}))
 		reactions := func() album.FileReactions {
 			return testkit.Value(album.NewReactionStore(albums, time.Now).ForFile(ctx, anna.Account(), e.album.SpaceName, "/shown.jpg"))
@@ -80,14 +113,34 @@ func TestRecovery_AlbumKeepsItsCommentsAndWithdrawals(t *testing.T) {
 		must(t, reactions().AddComment(ctx, "Grandma’s last summer", time.Now()))
 		must(t, reactions().SetHeart(ctx, true))
 		e.backUp()
-		must(t, albums.WithdrawPhotos(ctx, anna.Account(), e.album.ID, func(space.Info) bool { return true }))
+		for _, name := range []string{"/regretted.jpg", "/regretted.mov"} {
+			testkit.Value(e.viewOf("anna").Remove(ctx, name, space.WriteOptions{}))
+		}
+		must(t, albums.WithdrawPhotos(ctx, bela.Account(), e.album.ID, func(file space.Info) bool { return file.Name == "withdrawn.jpg" }))
 		e.loseSpacesOfRobin()
 
 		e.recoverSpacesOfRobin()
-		e.wantInAlbum("robin", "shown.jpg")
+		e.wantInAlbum("robin", "notes.txt")
+		owner := e.box.LoggedInBrowser("robin")
+		owner.Get("/").WantNo("@recovery.check")
+		owner.Get("/albums/recovered").WantText("@brought-back.none")
+		owner.PostForm("/albums/recovered", "all", "yes").WantText("@brought-back.shared.none")
+
+		page := e.box.LoggedInBrowser("anna").Get("/albums/" + e.album.SpaceName).Click("@brought-back.in-album")
+		shareAgain(page.WantNo("lent.jpg"), "regretted").WantText("@brought-back.shared.one", "@brought-back.none")
+		page = e.checkPhotos("bela").WantNo("Summer", "shown.jpg")
+		shareAgain(page, "withdrawn")
+		e.wantInAlbum("robin", "lent.jpg", "notes.txt", "shown.jpg")
+		e.box.LoggedInBrowser("bela").Get("/").WantNo("@recovery.check")
 		got := testkit.Value(reactions().ListReactions(ctx))
 		if len(got.HeartedBy) != 1 || len(got.Comments) != 1 || got.Comments[0].AuthorID != anna.Account() {
 			t.Errorf("the photo has the reactions %+v", got)
+		}
+
+		testkit.Value(bela.Remove(ctx, "/lent.jpg", space.WriteOptions{}))
+		for _, visibility := range []photometa.Visibility{photometa.Hidden, photometa.Visible} {
+			e.setProp("bela", "/withdrawn.jpg", photometa.VisibilityProp, photometa.FormatVisibility(visibility))
+			e.wantInAlbum("robin", "notes.txt", "shown.jpg")
 		}
 	})
 }
@@ -118,37 +171,125 @@ func TestRecovery_CopiesInAlbumsFollowTheReturnedOriginals(t *testing.T) {
 	})
 }
 
-// Robin shares all photos with Anna, hides one after the last backup, and then loses his own files.
+// Robin shares all photos with Anna, hides one after the last backup, and then loses his own files. His
+// computer uploads a folder again that he had left out of Photos.
 func TestRecovery_SharesNoPhotoThatWasHiddenAfterTheBackup(t *testing.T) {
 	withAlbumEnv(t, "anna", "robin", func(e albumEnv) {
 		t, ctx, albums := e.t, e.t.Context(), albumsOf(e.box)
 		anna, robin := e.files("anna").Account(), e.files("robin").Account()
-		wantSharedPhotos := func(isShared bool, names string) {
+		wantSharedPhotos := func(names string) {
 			t.Helper()
-			if got := testkit.Value(albums.LibrariesFor(anna)); (len(got) > 0) != isShared {
-				t.Errorf("Anna gets the libraries %+v", got)
-			}
 			e.box.LoggedInBrowser("anna").WantPhotoGrid("/photos?with="+string(robin), names)
 		}
+		hide := func() {
+			e.setProp("robin", "/hidden.jpg", photometa.VisibilityProp, photometa.FormatVisibility(photometa.Hidden))
+		}
+		leaveOut := func() { e.setProp("robin", "/Scans", audience.NotInPhotosProp, []byte("1")) }
 		e.writePhotos("robin", "/hidden", "/shown")
 		must(t, albums.ShareLibrary(ctx, robin, anna, time.Time{}))
 		must(t, albums.ShareLibrary(ctx, anna, robin, time.Time{}))
 		e.backUp()
-		e.setProp("robin", "/hidden.jpg", photometa.VisibilityProp, photometa.FormatVisibility(photometa.Hidden))
-		wantSharedPhotos(true, "shown")
+		hide()
+		e.writePhotos("robin", "/Scans/passport")
+		leaveOut()
+		wantSharedPhotos("shown")
 		e.loseSpacesOfRobin()
-
-		e.awaitOffer("robin", backupapi.RecoveryOffered)
+		must(t, e.box.RaftNode().ResetLostSpace(ctx, testkit.Value(e.box.Circle().Account("robin")).PersonalSpace))
 		time.Sleep(time.Minute)
+		e.writePhotos("robin", "/Scans/passport")
+		wantSharedPhotos("")
+
+		e.recoverSpacesOfRobin()
+		wantSharedPhotos("")
+		e.box.LoggedInBrowser("anna").Get("/").WantNo("@partner.paused.text")
 		browser := e.box.LoggedInBrowser("robin")
-		card := browser.Get("/")
-		card.Submit("@recovery.button")
-		e.awaitOffer("robin", backupapi.RecoveryDone)
-		wantSharedPhotos(false, "")
-		card.WantText("@recovery.with-hidden", "@recovery.stops-sharing")
-		browser.Get("/backups/recovery").WantText("@recovery.stopped-sharing")
-		if got := testkit.Value(albums.LibrariesFor(robin)); len(got) != 1 {
-			t.Errorf("Robin gets the libraries %+v", got)
+		browser.Get("/backups/recovery").WantText("@recovery.done-with-deleted")
+		browser.Get("/photos/partner").WantText("@partner.paused")
+		preview := browser.Get("/").WantText("@partner.paused.text").WantNo("@recovery.check").Click("@partner.review.do")
+		hide()
+		leaveOut()
+		preview.Submit("@partner.share", "folders", "all")
+		wantSharedPhotos("shown")
+		browser.Get("/").WantNo("@partner.paused.text")
+	})
+}
+
+// Oak alone gets some photos and an edit of Robin's, and backs them up. Robin hides one, and Oak burns.
+func TestRecovery_HidesThePhotosOfALostBoxThatOthersCouldSee(t *testing.T) {
+	appliancetest.WithDatedCircle(t, testFeatures, []string{"anna", "bela"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, ctx := v.T, v.T.Context()
+		mill, oak := browseEnv{v.Env, t, boxes[0]}, browseEnv{v.Env, t, boxes[1]}
+		anna, robin := mill.files("anna").Account(), mill.files("robin").Account()
+		dir := backupstest.AddDirectory(t, oak.box)
+		mill.writePhotos("robin", "/Photos/old", "/Photos/retouched", "/Shared/a", "/Private/tax form 1999")
+		viewer := circlestate.SpaceMember{Account: anna, Permission: circlestate.PermissionView}
+		testkit.Value(albumsOf(mill.box).ShareFolder(ctx, robin, "/Shared", []circlestate.SpaceMember{viewer}))
+		must(t, albumsOf(mill.box).ShareLibraryFolders(ctx, robin, anna, time.Time{}, &circlestate.LibraryFolders{Names: []string{"Photos"}}))
+		oak.box.Core().Vault.WaitUntilSecretShared(ctx) // Mill needs it to add the disk later
+		v.WaitSettled()
+		mill.box.Stop()
+		time.Sleep(time.Minute)
+		oak.writePhotos("robin", "/Photos/beach", "/Photos/hidden", "/Shared/receipts", "/Private/tax form of 2000")
+		oak.write("robin", "/Photos/retouched.jpg", string(phototest.Photo{ColourSeed: 1, TakenAt: time.Date(1999, 5, 1, 12, 1, 0, 0, time.UTC)}.JPEG()))
+		oak.setProp("robin", "/Shared/receipts.jpg", photometa.VisibilityProp, photometa.FormatVisibility(photometa.Archived))
+		oak.backUp()
+		oak.setProp("robin", "/Photos/hidden.jpg", photometa.VisibilityProp, photometa.FormatVisibility(photometa.Hidden))
+		oak.box.Destroy()
+		mill.box.Start()
+		time.Sleep(time.Minute)
+		mill.takeOver("oak house")
+		wantSharedPhotos := func(names string) {
+			t.Helper()
+			mill.box.LoggedInBrowser("anna").WantPhotoGrid("/photos?with="+string(robin), names)
 		}
+
+		testkit.Value(backupsOf(mill.box).Add(ctx, backup.Target{Kind: backup.Directory, Path: dir.Path}))
+		mill.awaitOffer("robin", backupapi.RecoveryOffered)
+		mill.box.LoggedInBrowser("robin").PostForm("/backups/recovery")
+		mill.awaitOffer("robin", backupapi.RecoveryDone)
+		wantSharedPhotos("old")
+		mill.box.LoggedInBrowser("anna").Get("/albums/recovered").WantText("@brought-back.none")
+		mill.box.Stop()
+		mill.box.Start()
+		mill.box.WaitSettled()
+		mill.awaitOffer("robin", backupapi.RecoveryDone)
+
+		shareAgain(mill.checkPhotos("robin").WantNo("tax form"), "/Photos/hidden").WantText("@brought-back.shared|n=3")
+		wantSharedPhotos("beach old retouched")
+		for path, want := range map[string]string{"/Photos/hidden.jpg": "hidden", "/Shared/receipts.jpg": "archived", "/Private/tax form of 2000.jpg": ""} {
+			if got := testkit.Value(mill.files("robin").Stat(ctx, path)).Props[photometa.VisibilityProp]; string(got) != want {
+				t.Errorf("%s has the visibility %q, want %q", path, got, want)
+			}
+		}
+	})
+}
+
+// Robin deletes a photo permanently from a shared folder. The only box then reports damage to his list.
+func TestRecovery_DamagedListSharesNoDeletedPhoto(t *testing.T) {
+	withBrowseEnv(t, func(e browseEnv) {
+		t, ctx, albums := e.t, e.t.Context(), albumsOf(e.box)
+		anna, robin := e.files("anna").Account(), e.files("robin")
+		e.writePhotos("robin", "/Shared/kept", "/Shared/regretted")
+		viewer := circlestate.SpaceMember{Account: anna, Permission: circlestate.PermissionView}
+		share := testkit.Value(albums.ShareFolder(ctx, robin.Account(), "/Shared", []circlestate.SpaceMember{viewer}))
+		must(t, albums.ShareLibrary(ctx, robin.Account(), anna, time.Time{}))
+		backupstest.AddDirectory(t, e.box)
+		e.backUp()
+		regretted := testkit.Value(robin.Stat(ctx, "/Shared/regretted.jpg"))
+		testkit.Value(robin.Remove(ctx, regretted.Path, space.WriteOptions{}))
+		purger := e.box.Core().Spaces.TrashPurger(time.Now)
+		preview := testkit.Value(purger.Preview(ctx, robin.Account(), "robin", []catalog.NodeID{regretted.NodeID}))
+		must(t, purger.Purge(ctx, preview, nil, trash.EraseNow))
+		// Only the report is simulated, because what a real repair finds depends on the order of random IDs.
+		damage := circlestate.DataLossEvent{Space: robin.Identity().Shard}
+		damage.OwnerID = robin.Account()
+		testkit.Value(e.box.RaftNode().ProposeCommand(ctx, circlestate.Command{LogEvent: damage.ToEvent()}))
+
+		shared := albumEnv{e, share}
+		shared.recoverSpacesOfRobin()
+		shared.wantInAlbum("anna", "kept.jpg")
+		e.box.LoggedInBrowser("anna").WantPhotoGrid("/photos?with="+string(robin.Account()), "")
+		shareAgain(e.checkPhotos("robin"))
+		shared.wantInAlbum("anna", "kept.jpg", "regretted.jpg")
 	})
 }

@@ -73,6 +73,44 @@ func IsOriginalDeleted(props map[string][]byte) bool {
 	return string(props[VisibilityProp]) == DeletedVisibility
 }
 
+// The values of [VisibilityProp] for a photo that has come back from a backup, and that stays hidden
+// until its owner shares it again. [ParseVisibility] treats them as Hidden, in every release. A merge
+// keeps the value that sorts last, so they sort after "archived" and before "deleted" and "hidden".
+const (
+	broughtBackVisible  = "brought-back"
+	broughtBackArchived = "brought-back-archived"
+)
+
+// FormatBroughtBack encodes a value of [VisibilityProp] for a photo that a backup has with the
+// visibility v, and that may have been hidden or deleted since.
+func FormatBroughtBack(v Visibility) []byte {
+	switch v {
+	case Visible:
+		return []byte(broughtBackVisible)
+	case Archived:
+		return []byte(broughtBackArchived)
+	}
+	return FormatVisibility(v)
+}
+
+// ParseBroughtBack reports whether the properties of a file have a value of [FormatBroughtBack], and
+// returns the visibility that the file gets when it is shared again.
+func ParseBroughtBack(props map[string][]byte) (_ Visibility, isBroughtBack bool) {
+	switch string(props[VisibilityProp]) {
+	case broughtBackVisible:
+		return Visible, true
+	case broughtBackArchived:
+		return Archived, true
+	}
+	return Hidden, false
+}
+
+// IsBroughtBack reports whether a file is hidden only because it has come back from a backup.
+func IsBroughtBack(props map[string][]byte) bool {
+	_, isBroughtBack := ParseBroughtBack(props)
+	return isBroughtBack
+}
+
 // Rotation counts the clockwise quarter turns that users have given a photo, in addition to its Exif
 // orientation. The count keeps growing past a full turn. An image URL that contains the count is
 // therefore not reused for another orientation.

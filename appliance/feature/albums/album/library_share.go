@@ -45,20 +45,6 @@ func (albums Albums) EndLibraryShare(ctx context.Context, owner, recipient ident
 	return albums.setLibraryMember(ctx, owner, circlestate.ShareMember{Account: recipient})
 }
 
-// EndLibraryShares stops sharing the owner's photos with all recipients.
-func (albums Albums) EndLibraryShares(ctx context.Context, owner ident.AccountID) error {
-	libraries, err := albums.LibrariesFrom(owner)
-	if err != nil {
-		return err
-	}
-	for _, l := range libraries {
-		if err := albums.EndLibraryShare(ctx, owner, l.RecipientID); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func (albums Albums) setLibraryMember(ctx context.Context, owner ident.AccountID, m circlestate.ShareMember) error {
 	own, err := albums.personalSpace(owner)
 	if err != nil {

@@ -47,7 +47,9 @@ type addedPhoto struct {
 }
 
 func newOriginal(id ident.ShardID, file space.Info) original {
-	o := original{Space: id, Node: file.NodeID.String(), Version: file.VersionID.String(), IsHidden: photometa.IsHidden(file.Props)}
+	o := original{Space: id, Node: file.NodeID.String(), Version: file.VersionID.String()}
+	// A copy knows better than a backup whether its original was hidden.
+	o.IsHidden = photometa.IsHidden(file.Props) && !photometa.IsBroughtBack(file.Props)
 	for i, name := range followedProps {
 		o.PropSums[i] = crc32.ChecksumIEEE(file.Props[name])
 	}

@@ -4,8 +4,6 @@ import (
 	"context"
 
 	"redhen/appliance/files/space"
-	"redhen/appliance/media/photometa"
-	"redhen/provision/ident"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -44,20 +42,4 @@ func (albums Albums) IsWithheldInBackup(ctx context.Context, saved circlestate.S
 	o, _ := originalOf(space.Info{Props: e.DeadProps})
 	mayBeWithdrawn := o.Owner != o.AddedBy // a withdrawal leaves no trace at the original
 	return mayBeWithdrawn || memberTrash{albums: albums, space: saved}.isWithheld(ctx, e, user)
-}
-
-// MayBeWithdrawn reports whether the entry e, which the space id has lost, is a copy that somebody has
-// added from another person's photos. Only the album knew whether that person has withdrawn it since.
-// The result is false if the copy may be all that is left of the photo.
-func (albums Albums) MayBeWithdrawn(id ident.ShardID, e catalog.Entry) bool {
-	o, isCopy := originalOf(space.Info{Props: e.DeadProps})
-	if !isCopy || o.Owner == o.AddedBy || o.Owner != e.Author || photometa.IsOriginalDeleted(e.DeadProps) {
-		return false
-	}
-	return circlestate.Read(albums.CircleState, func(v circlestate.View) bool {
-		sp, _ := v.Space(id)
-		owner, _ := v.Account(o.Owner)
-		_, hasOriginals := v.Space(o.Space)
-		return v.IsAlbum(sp) && !owner.IsRemoved && hasOriginals
-	})
 }

@@ -1,10 +1,12 @@
 package fetchui
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"time"
 
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/feature/backups/backupapi"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
@@ -22,8 +24,10 @@ const (
 // RecoveryPages offers owners the files that the circle has lost and a backup has. Its templates are
 // those of [Pages]. All fields are required.
 type RecoveryPages struct {
-	Report    func(ident.AccountID, *i18n.Translator) backupapi.BackupRecovery
-	LocalTime func() time.Time // in the box's time zone
+	Report func(ident.AccountID, *i18n.Translator) backupapi.BackupRecovery
+	// SpacesWithHiddenPhotos returns where photos have come back that a user has not shared again yet.
+	SpacesWithHiddenPhotos func(context.Context, ident.AccountID) []ident.ShardID
+	LocalTime              func() time.Time // in the box's time zone
 }
 
 // Routes returns the handlers of the page, its card and its entry in Settings.
@@ -35,18 +39,25 @@ func (p RecoveryPages) Routes() page.Routes {
 			"POST " + dismissPath:      page.WithForm(p.handleDismiss),
 			"GET /live" + recoveryPath: p.handleLive,
 		},
-		Cards: page.Cards{page.CardsRestore: p.cards},
-		Settings: func(q *page.Request) []page.Setting {
-			r := p.Report(q.UserSession.Account, q.Translator)
-			if !r.Has(backupapi.RecoveryOffered) && !r.Has(backupapi.RecoveryRunning) {
-				return nil
-			}
-			return []page.Setting{{
-				Section: page.SectionBackups, Order: 35, Path: recoveryPath,
-				Label: q.Translate("recovery.title"), KeywordsKey: "keywords.recovery",
-			}}
-		},
+		Cards:    page.Cards{page.CardsRestore: p.cards, page.CardsFiles: p.hiddenPhotoCards},
+		Settings: p.settings,
 	}
+}
+
+// settings lets the search find the photos that have come back, because their card ends with the offer.
+func (p RecoveryPages) settings(q *page.Request) []page.Setting {
+	list := []page.Setting{{
+		Section: page.SectionBackups, Order: 36, Path: album.BroughtBackPath,
+		Label: q.Translate("recovery.check"), KeywordsKey: "keywords.recovery.check", IsSearchOnly: true,
+	}}
+	r := p.Report(q.UserSession.Account, q.Translator)
+	if !r.Has(backupapi.RecoveryOffered) && !r.Has(backupapi.RecoveryRunning) {
+		return list
+	}
+	return append(list, page.Setting{
+		Section: page.SectionBackups, Order: 35, Path: recoveryPath,
+		Label: q.Translate("recovery.title"), KeywordsKey: "keywords.recovery",
+	})
 }
 
 // recoveryView is the template data of the page.
@@ -57,6 +68,7 @@ type recoveryView struct {
 	CanStart, CanDismiss bool
 	IsDone               bool // some files are back
 	AsksToDismiss        bool
+	HiddenPhotosURL      string // set if photos wait for the user to share them again
 }
 
 func (p RecoveryPages) view(q *page.Request) (recoveryView, error) {
@@ -67,6 +79,7 @@ func (p RecoveryPages) view(q *page.Request) (recoveryView, error) {
 		CanDismiss:  r.Has(backupapi.RecoveryOffered),
 		IsDone:      r.Has(backupapi.RecoveryDone),
 	}
+	v.HiddenPhotosURL = p.hiddenPhotosURL(q)
 	for _, o := range r.Offers {
 		v.Lines = append(v.Lines, DescribeOffer(q.Translator, o, p.LocalTime().Location()))
 		v.CanStart = v.CanStart || o.State == backupapi.RecoveryOffered && !o.IsService
@@ -88,17 +101,15 @@ func DescribeOffer(tr *i18n.Translator, o backupapi.RecoveryOffer, zone *time.Lo
 		}
 	}
 	isOffered := o.State == backupapi.RecoveryOffered
-	stopsSharing := o.MayHaveDeleted && o.Title == ""
 	add(isOffered && !o.IsIncomplete, "recovery.offered", o.Files)
 	add(isOffered && o.IsIncomplete, "recovery.offered-in-part", o.Files)
 	add(isOffered && o.MayHaveDeleted && !o.IsService, "recovery.with-deleted", 0)
-	add(isOffered && stopsSharing, "recovery.stops-sharing", 0)
 	add(isOffered && o.IsService, "recovery.service", 0)
 	add(o.State == backupapi.RecoveryRunning, "recovery.running", o.Copied)
 	add(o.State == backupapi.RecoveryDone, "recovery.done", o.Copied)
 	add(o.State == backupapi.RecoveryDone && o.Renamed > 0, "recovery.renamed", o.Renamed)
 	add(o.State == backupapi.RecoveryDone && o.Missing > 0, "recovery.missing", o.Missing)
-	add(o.State == backupapi.RecoveryDone && stopsSharing, "recovery.stopped-sharing", 0)
+	add(o.State == backupapi.RecoveryDone && o.MayHaveDeleted, "recovery.done-with-deleted", 0)
 	if o.Failure != "" {
 		sentences = append(sentences, tr.Translate("recovery.stopped", "why", o.Failure))
 	}
@@ -173,8 +184,29 @@ func (p RecoveryPages) cards(q *page.Request, _ status.Report) []page.ActionCard
 		return nil
 	}
 	card.Text = strings.Join(lines[:min(len(lines), 3)], " ")
-	if card.ButtonPosts { // the user then never sees the page with this warning
-		card.Text += " " + q.Translate("recovery.with-hidden")
-	}
 	return []page.ActionCard{card}
+}
+
+func (p RecoveryPages) hiddenPhotosURL(q *page.Request) string {
+	spaces := p.SpacesWithHiddenPhotos(q.R.Context(), q.UserSession.Account)
+	if len(spaces) == 0 {
+		return ""
+	}
+	return album.BroughtBackURL(spaces...)
+}
+
+// hiddenPhotoCards asks the user to check their photos that have come back, also in the albums of others.
+func (p RecoveryPages) hiddenPhotoCards(q *page.Request, _ status.Report) []page.ActionCard {
+	pageURL := p.hiddenPhotosURL(q)
+	if pageURL == "" {
+		return nil
+	}
+	return []page.ActionCard{{
+		Key:         "brought-back",
+		Heading:     q.Translate("recovery.check"),
+		Text:        q.Translate("recovery.check.text"),
+		ButtonPath:  pageURL,
+		ButtonLabel: q.Translate("recovery.check.button"),
+		IsPinned:    true,
+	}}
 }

@@ -31,8 +31,6 @@ type comparison struct {
 	// isRepaired means that the live state was damaged, and may lack the effect of any write.
 	isRepaired bool
 	unreadable []string // the paths whose contents the backup lacks
-	// mayBeWithdrawn is [Config.MayBeWithdrawn] for the space.
-	mayBeWithdrawn func(catalog.Entry) bool
 	// onPresent, unless nil, is called for each lost file or object that is already back.
 	onPresent func()
 	// mayHaveLostChange reports whether a lost write may have changed a node. It is set by changes.
@@ -235,7 +233,7 @@ func (c comparison) changeOfDir(e catalog.Entry, dest string) (_ change, isNeede
 }
 
 func (c comparison) changeOfFile(e catalog.Entry, dest string) (_ change, isNeeded bool) {
-	if !c.isLost(e) || c.isUnreadable(e) || c.mayBeWithdrawn(e) {
+	if !c.isLost(e) || c.isUnreadable(e) {
 		return change{}, false
 	}
 	ch := change{entry: e, path: dest}

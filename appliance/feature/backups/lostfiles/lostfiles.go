@@ -20,6 +20,7 @@ import (
 
 	"redhen/appliance/account/vault"
 	"redhen/appliance/circle/spaceprovider"
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/feature/backups/backup"
 	"redhen/appliance/feature/backups/backupapi"
 	"redhen/appliance/health/rules"
@@ -28,7 +29,6 @@ import (
 	"redhen/provision/roster"
 	"redhen/provision/sleep"
 	"redhen/raftnode"
-	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/network/backlog"
 )
@@ -50,11 +50,8 @@ type Config struct {
 	Vault   *vault.Vault
 	Backups *backup.Service
 	Spaces  *spaceprovider.Provider
-	// MayBeWithdrawn reports whether a lost file of a space must stay away, because it is a copy of a
-	// photo whose owner may have taken it back.
-	MayBeWithdrawn func(ident.ShardID, catalog.Entry) bool
-	// StopSharingPhotos ends "Share all photos" for everybody with whom an owner shares them.
-	StopSharingPhotos func(ctx context.Context, owner ident.AccountID) error
+	// Albums keeps the photos that come back hidden from everybody but their owners.
+	Albums album.Albums
 	// TempPath is a file for a decrypted state.
 	TempPath string
 	// RestoredAt returns when the circle was last restored from a backup, or zero.
@@ -79,6 +76,10 @@ type Manager struct {
 	unsaved map[string]record // by target: the changes that the vault lacks
 	losses  []loss            // as last observed
 	running map[offerKey]tally
+	// decided has the users who have no hidden photos left in a space that has come back. It is emptied
+	// whenever the finished offers change, which finished describes.
+	decided  map[userInSpace]bool
+	finished string
 }
 
 // retry delays the next search of a target.

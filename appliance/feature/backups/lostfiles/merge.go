@@ -17,7 +17,6 @@ import (
 	"redhen/appliance/feature/backups/format"
 	"redhen/appliance/files/space"
 	"redhen/appliance/i18n"
-	"redhen/appliance/media/photometa"
 	"redhen/provision/ident"
 	"redhen/provision/sleep"
 	"redhen/raftnode"
@@ -95,8 +94,6 @@ type merger struct {
 	absentDirs map[string]*absentDir
 
 	present int // the files that were back before this attempt; only the same goroutine uses it
-	// hasStoppedSharing means that this attempt has ended "Share all photos"; likewise.
-	hasStoppedSharing bool
 
 	missingMu sync.Mutex
 	missing   map[catalog.NodeID]bool // the files that the snapshot could not supply
@@ -189,9 +186,6 @@ func (g *merger) mergeSnapshot(ctx context.Context, l loss, s format.Snapshot, o
 				continue
 			}
 			ch = c.withContent(ch)
-			if err := g.stopSharingBefore(copyCtx, ch); err != nil {
-				return err
-			}
 			if err := g.prepare(copyCtx, &ch, only == nil && c.isLost(ch.entry)); err != nil {
 				return err
 			}
@@ -207,19 +201,6 @@ func (g *merger) mergeSnapshot(ctx context.Context, l loss, s format.Snapshot, o
 	for i := 0; i < len(reacted) && err == nil; i++ {
 		err = reacted[i].moveReactions(ctx, g.filesAs(""))
 	}
-	return err
-}
-
-// stopSharingBefore ends "Share all photos" before the first photo returns to a user's own files, if
-// nobody can tell whether the user has hidden or deleted that photo after the backup.
-func (g *merger) stopSharingBefore(ctx context.Context, ch change) error {
-	offered := g.offer.context
-	isPhoto := !ch.entry.IsDir && photometa.IsPhotoOrVideo(path.Base(ch.path))
-	if g.hasStoppedSharing || !isPhoto || !offered.isPersonal || !offered.loss.hasLostDeletions() {
-		return nil
-	}
-	err := g.cfg.StopSharingPhotos(ctx, offered.space.OwnerID)
-	g.hasStoppedSharing = err == nil
 	return err
 }
 
@@ -350,6 +331,9 @@ func (g *merger) putFile(ctx context.Context, ch change, source io.Reader) (isRe
 	}
 	modTime := time.UnixMilli(e.ModTime)
 	if ch.replaces != "" {
+		if err := g.hideBeforeEdit(ctx, files, ch); err != nil {
+			return false, err
+		}
 		options := space.PutOptions{WriteOptions: space.WriteOptions{IfMatch: []string{ch.replaces}}, ModTime: modTime}
 		_, err := files.PutStaged(ctx, ch.path, content, options)
 		if err == nil {
@@ -359,7 +343,11 @@ func (g *merger) putFile(ctx context.Context, ch change, source io.Reader) (isRe
 			return false, err
 		}
 	}
-	result, err := files.AddUniqueWithProps(ctx, ch.path, content, modTime, e.DeadProps)
+	props, err := g.propsOfNewFile(ctx, files, ch)
+	if err != nil {
+		return false, err
+	}
+	result, err := files.AddUniqueWithProps(ctx, ch.path, content, modTime, props)
 	return result.RequestedPath != "" || result.IsConflictCopy, err
 }
 

@@ -190,12 +190,11 @@ func (m *Manager) compare(ctx context.Context, a *archive, l loss, s format.Snap
 				return err
 			}
 			return fn(comparison{
-				saved:          catalog.View{Reader: saved},
-				live:           catalog.View{Reader: live},
-				isRestarted:    l.box == "" && l.damagedAt == 0,
-				isRepaired:     l.damagedAt != 0,
-				mayBeWithdrawn: func(e catalog.Entry) bool { return m.cfg.MayBeWithdrawn(space, e) },
-				unreadable:     slices.DeleteFunc(slices.Clone(index.Unreadable[space]), func(path string) bool { return path == "/" }),
+				saved:       catalog.View{Reader: saved},
+				live:        catalog.View{Reader: live},
+				isRestarted: l.box == "" && l.damagedAt == 0,
+				isRepaired:  l.damagedAt != 0,
+				unreadable:  slices.DeleteFunc(slices.Clone(index.Unreadable[space]), func(path string) bool { return path == "/" }),
 			})
 		})
 	}

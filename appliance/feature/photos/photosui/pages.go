@@ -58,7 +58,8 @@ type Pages struct {
 
 // Routes returns the handlers and templates of the pages.
 func (p *Pages) Routes() page.Routes {
-	return page.Routes{Templates: Templates, Gallery: p, IsOriginExempt: isShareTargetRequest, Authenticated: map[string]page.Handler{
+	cards := page.Cards{page.CardsFiles: p.pausedShareCards}
+	return page.Routes{Templates: Templates, Cards: cards, Gallery: p, IsOriginExempt: isShareTargetRequest, Authenticated: map[string]page.Handler{
 		"GET /photos":            p.handler((*request).handleGrid),
 		"GET /photos/favourites": p.handler((*request).handleFavourites),
 		"GET /photos/search":     p.handler((*request).handleSearchPage),

@@ -45,6 +45,8 @@ type partnerPage struct {
 // describeShare says which photos a library share covers, without naming a folder.
 func (v *request) describeShare(since time.Time, folders *circlestate.LibraryFolders) string {
 	switch {
+	case folders != nil && folders.IsPaused:
+		return v.Translate("partner.paused")
 	case since.IsZero() && folders.IsLimited():
 		return v.Translate("partner.chosen")
 	case since.IsZero():

@@ -76,6 +76,9 @@ func (p *Pages) Routes() page.Routes {
 		"GET /albums/brought":  p.wrapHandler((*pageRequest).handleImportedAlbumsPage),
 		"POST /albums/brought": p.wrapHandler(page.WithForm((*pageRequest).handleCreateImportedAlbums)),
 
+		"GET " + album.BroughtBackPath:  p.wrapHandler((*pageRequest).handleBroughtBackPage),
+		"POST " + album.BroughtBackPath: p.wrapHandler(page.WithForm((*pageRequest).handleShareBroughtBack)),
+
 		"GET /share":                 p.wrapHandler((*pageRequest).handleShare),
 		"POST /share":                p.wrapHandler((*pageRequest).handleShare),
 		"GET /share/album":           p.wrapHandler((*pageRequest).handleAddToAlbumPage),

@@ -52,6 +52,8 @@ func (a *albumRequest) buildGridBody() (b albumGridBody, err error) {
 type offGridCounts struct {
 	NonPhotoCount int // files that are neither photos nor videos
 	DeletedCount  int // files of the user whose originals were deleted
+	// BroughtBackURL is set if photos of the user have come back from a backup, and are still hidden.
+	BroughtBackURL string
 }
 
 // countOffGrid returns the previous counts, or zero, if counting takes longer than
@@ -76,6 +78,8 @@ func loadOffGridCounts(ctx context.Context, fs *space.FS) (n offGridCounts, _ er
 				dirs = append(dirs, info.Path)
 			case photometa.IsOriginalDeleted(info.Props) && info.Author == fs.Account():
 				n.DeletedCount++
+			case photometa.IsBroughtBack(info.Props) && info.Author == fs.Account():
+				n.BroughtBackURL = album.BroughtBackURL(fs.Identity().Shard)
 			case !photometa.IsPhotoOrVideo(info.Name) && !photometa.IsHidden(info.Props):
 				n.NonPhotoCount++
 			}

@@ -22,7 +22,7 @@ type vocabularyRule struct {
 // backupKeys matches the messages that are about encrypted backups. Add a key only after checking
 // that its message does not mean the copies in other houses or the uploads of a phone.
 var backupKeys = []string{
-	`^(backup[a-z-]*|fetch|rebuild|restore|recovery|protection)\.`,
+	`^(backup[a-z-]*|fetch|rebuild|restore|recovery|brought-back|protection)\.`,
 	`\.backups?(\.|$)`,
 	`^fault\.drill-failed\.do$`, // names the section of Settings
 	`[.-]in-backup(\.|$)`,
