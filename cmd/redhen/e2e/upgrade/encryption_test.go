@@ -106,7 +106,7 @@ func (c *testCircle) waitForUnwiped(want bool) {
 	c.waitUntil(fmt.Sprint("unwiped is ", want), func() bool {
 		s, _ := encryption.GetLockStatus.Get(c.t.Context(), c.boxes[0].Client)
 		return slices.ContainsFunc(s.Boxes, func(b encryption.BoxLockStatus) bool {
-			return b.Name == "box1" && b.State == "locked" && b.Unwiped == want && strings.Contains(b.Message, "lock wipe") == want
+			return b.Name == "box1" && b.State == "locked" && b.Unwiped == want && strings.Contains(b.Message, "encryption wipe") == want
 		})
 	})
 }
