@@ -153,3 +153,14 @@ document.addEventListener("toggle", ({ target }) => {
 
 // Typing replaces a suggested title.
 document.getElementById("f-title")?.addEventListener("click", ({ target }) => target.value === target.defaultValue && target.select(), { once: true });
+
+// Follow a link once the box has restarted. A separate script could not be loaded from a stopped box.
+const afterRestartLink = document.querySelector("[data-back]");
+let wasOffline = false;
+const pollHealth = async () => {
+  const response = await fetch("/healthz", { signal: AbortSignal.timeout(responseTimeoutMs) }).catch(() => {});
+  if (response?.ok && (wasOffline || performance.now() > 60000)) return location.replace(afterRestartLink.href);
+  wasOffline ||= !response?.ok;
+  setTimeout(pollHealth, 1000);
+};
+if (afterRestartLink) pollHealth();
