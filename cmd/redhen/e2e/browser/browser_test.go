@@ -150,6 +150,18 @@ func (p *phoneBrowser) tap(text string) {
 	p.t.Helper()
 	quoted := strconv.Quote(text)
 	path := "//main//*[self::a or self::button or self::summary or self::label][contains(normalize-space(.), " + quoted + ") or contains(@aria-label, " + quoted + ")]"
+	p.tapElement(text, path)
+}
+
+// tapSetting taps an entry in the open section of Settings. The section's heading lists it too.
+func (p *phoneBrowser) tapSetting(label string) {
+	p.t.Helper()
+	p.tapElement(label, "//main//details[@open]//a[contains(normalize-space(.), "+strconv.Quote(label)+")]")
+}
+
+// tapElement taps the element at an XPath. Failures name it by text.
+func (p *phoneBrowser) tapElement(text, path string) {
+	p.t.Helper()
 	p.runActions("find “"+text+"”", chromedp.ScrollIntoView(path, chromedp.NodeVisible))
 	// Centre the element, as a user would, so that the bottom bar does not cover it.
 	evalJS[bool](p, "document.evaluate("+strconv.Quote(path)+", document, null, 9).singleNodeValue?.scrollIntoView({block: 'center', behavior: 'instant'}), true")

@@ -12,5 +12,7 @@ func init() {
 		"handovers",
 		"photos",
 		"services",
+		"sitehost",
+		"websites",
 	)
 }

@@ -66,7 +66,7 @@ func TestKeepers_PasswordResetHandoverAndInheritance(t *testing.T) {
 	p.waitForText("Welcome, Dora")
 	p.switchUser("ben", benPassword, oak)
 	p.navigate(oak.URL() + "/settings/box")
-	p.tap("Transfer this box")
+	p.tapSetting("Transfer this box")
 	p.waitForText("New keeper")
 	p.checkPage("keepers-hand")
 	evalJS[bool](p, `document.querySelector("[name=taker]").value = "dora", true`)

@@ -37,9 +37,7 @@ func TestSendButton_SharesLinkOnce(t *testing.T) {
 	anna.fillFields("title", "Garden party")
 	anna.tap("Create")
 	anna.waitForText("Link created.", "Copy link")
-	if anna.hasText("@share.link.email") {
-		anna.failWithPage("offers only email although the device has a share sheet")
-	}
+	anna.waitForJSValue(`document.querySelector("[data-send-url]").innerText`, "Send") // a script replaces the offer of email
 	want := shareData{Title: "Garden party", URL: anna.scanQRCode()}
 	if got := anna.tapAndRecordShare("Send"); got != want {
 		t.Errorf("the link page shares %+v, want %+v", got, want)

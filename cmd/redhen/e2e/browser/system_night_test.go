@@ -13,7 +13,7 @@ func TestSystemPages_ShowLogAndRestart(t *testing.T) {
 	mill, p := newTestBox(t, t.TempDir(), "mill"), newPhoneBrowser(t, "Anna", "")
 	p.createCircle(mill)
 	p.visitAndCheckPage(mill.URL(), "box-system", "/settings/box", "Restart or shut down")
-	p.tap("Diagnostics")
+	p.tapSetting("Diagnostics")
 	p.waitForText("Download log", "Recent messages")
 	p.checkPage("system-log")
 	p.visitAndCheckPage(mill.URL(), "shutdown-refused", "/box/shutdown", "doesn’t control the computer")
