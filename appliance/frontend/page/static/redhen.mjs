@@ -156,10 +156,11 @@ document.getElementById("f-title")?.addEventListener("click", ({ target }) => ta
 
 // Follow a link once the box has restarted. A separate script could not be loaded from a stopped box.
 const afterRestartLink = document.querySelector("[data-back]");
+const loadedAt = Date.now();
 let wasOffline = false;
 const pollHealth = async () => {
   const response = await fetch("/healthz", { signal: AbortSignal.timeout(responseTimeoutMs) }).catch(() => {});
-  if (response?.ok && (wasOffline || performance.now() > 60000)) return location.replace(afterRestartLink.href);
+  if (response?.ok && (wasOffline || Date.now() - loadedAt > 60000)) return location.replace(afterRestartLink.href);
   wasOffline ||= !response?.ok;
   setTimeout(pollHealth, 1000);
 };
