@@ -222,6 +222,20 @@ func (p *phoneBrowser) waitForText(wants ...string) {
 	}
 }
 
+// waitForJSValue waits until a JavaScript expression has the wanted value. It keeps waiting across
+// navigations.
+func (p *phoneBrowser) waitForJSValue(expression, want string) {
+	p.t.Helper()
+	var got string
+	var err error
+	if !testkit.Poll(pageTimeout/4, 50*time.Millisecond, func() bool {
+		got, err = chromedp.Run(p.ctx, chromedp.Evaluate[string]("String("+expression+")"))
+		return err == nil && got == want
+	}) {
+		p.failWithPage(fmt.Sprintf("%s is %q (%v), want %q", expression, got, err, want))
+	}
+}
+
 // pollPageForText reloads a page until it contains the text. It waits for up to twice the page
 // timeout.
 func (p *phoneBrowser) pollPageForText(url, want string) {

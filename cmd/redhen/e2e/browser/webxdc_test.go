@@ -24,7 +24,6 @@ import (
 	"redhen/appliance/files/space/spacetest"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
-	"redhen/provision/testtier/testkit"
 )
 
 // webxdcHost serves a single webxdc app without a box, with or without the sandbox. A logged-in
@@ -93,20 +92,6 @@ func (h *webxdcHost) putOldFile(t testing.TB, path, content string) {
 
 // footerNoticeJS evaluates to the notice that webxdc.js shows at the bottom of the page.
 const footerNoticeJS = `(document.querySelector("redhen-notices")?.shadowRoot.querySelector(".foot").innerText ?? "")`
-
-// waitForJSValue waits until a JavaScript expression has the wanted value. It keeps waiting across
-// navigations.
-func (p *phoneBrowser) waitForJSValue(expression, want string) {
-	p.t.Helper()
-	var got string
-	var err error
-	if !testkit.Poll(pageTimeout/4, 50*time.Millisecond, func() bool {
-		got, err = chromedp.Run(p.ctx, chromedp.Evaluate[string]("String("+expression+")"))
-		return err == nil && got == want
-	}) {
-		p.failWithPage(fmt.Sprintf("%s is %q (%v), want %q", expression, got, err, want))
-	}
-}
 
 func (p *phoneBrowser) waitForNotice(text string) {
 	p.t.Helper()
