@@ -12,6 +12,7 @@ func init() {
 		"handovers",
 		"photos",
 		"services",
+		"sharing",
 		"sitehost",
 		"websites",
 	)

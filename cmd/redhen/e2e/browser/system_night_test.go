@@ -3,9 +3,16 @@
 package browser
 
 import (
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"sync/atomic"
 	"testing"
+	"time"
 
-	"github.com/chromedp/cdproto/network"
+	"redhen/provision/testtier/testkit"
 )
 
 // TestSystemPages_ShowLogAndRestart has Anna read the system log and restart her box.
@@ -17,13 +24,46 @@ func TestSystemPages_ShowLogAndRestart(t *testing.T) {
 	p.waitForText("Download log", "Recent messages")
 	p.checkPage("system-log")
 	p.visitAndCheckPage(mill.URL(), "shutdown-refused", "/box/shutdown", "doesn’t control the computer")
-	p.visitAndCheckPage(mill.URL(), "restart", "/box/restart", "Only redhen restarts")
-	// The next page moves on as soon as the box answers, so it gets no answer until it is checked.
-	callCDP(p, "block the health check", network.SetBlockedURLs, network.SetBlockedURLsParams{
-		URLPatterns: []*network.BlockPattern{{URLPattern: mill.URL() + "/healthz", Block: true}}})
+
+	proxy := newRestartProxy(t, mill)
+	p.logInAtURL(proxy.url, "anna", annaPassword)
+	p.visitAndCheckPage(proxy.url, "restart", "/box/restart", "Only redhen restarts")
 	p.tap("Restart")
 	p.waitForText("Leave the box plugged in.")
 	p.checkPage("restarting")
-	callCDP(p, "allow the health check", network.SetBlockedURLs, network.SetBlockedURLsParams{URLPatterns: []*network.BlockPattern{{URLPattern: mill.URL() + "/healthz"}}})
+	testkit.Eventually(t, pageTimeout, 100*time.Millisecond, func() error {
+		if !proxy.hasDroppedHealthCheck.Load() {
+			return errors.New("the page does not check whether the box is back")
+		}
+		return nil
+	})
+	proxy.isDown.Store(false)
 	p.waitForText("No photos yet")
+}
+
+// restartProxy imitates a box that stops as soon as it has accepted a restart, so that the browser can
+// fetch nothing more for the next page.
+type restartProxy struct {
+	url                           string
+	isDown, hasDroppedHealthCheck atomic.Bool
+}
+
+func newRestartProxy(t testing.TB, box *testBox) *restartProxy {
+	p := &restartProxy{}
+	forward := httputil.NewSingleHostReverseProxy(testkit.Value(url.Parse(box.URL())))
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if p.isDown.Load() {
+			if r.URL.Path == "/healthz" {
+				p.hasDroppedHealthCheck.Store(true)
+			}
+			panic(http.ErrAbortHandler) // closes the connection without a response
+		}
+		if r.Method == http.MethodPost && r.URL.Path == "/box/restart" {
+			p.isDown.Store(true)
+		}
+		forward.ServeHTTP(w, r)
+	}))
+	t.Cleanup(func() { server.CloseClientConnections(); server.Close() })
+	p.url = server.URL
+	return p
 }
