@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -92,7 +93,8 @@ func (n *internet) installRoots(rootDER, apiDER []byte) {
 	n.writeFile("/etc/firefox/policies/policies.json", fmt.Sprintf(`{"policies": {"Certificates": {"Install": [%q]}}}`, root))
 }
 
-// finalizeOrder passes an order to Pebble if CAA permits it, and fails the test otherwise.
+// finalizeOrder passes an order to Pebble if CAA permits it, and fails the test otherwise. A lookup that
+// times out fails only the order, because a resolver can wait that long for a relay that is off.
 func (a *authority) finalizeOrder(w http.ResponseWriter, r *http.Request) {
 	var body bytes.Buffer
 	account, csr, err := parseFinalizeRequest(io.TeeReader(r.Body, &body))
@@ -102,7 +104,10 @@ func (a *authority) finalizeOrder(w http.ResponseWriter, r *http.Request) {
 	}
 	for _, name := range csr.DNSNames {
 		if err := checkCAA(name, account); err != nil {
-			a.n.Errorf("the certificate authority refuses an order: %v", err)
+			a.n.Logf("the certificate authority refuses an order: %v", err)
+			if !errors.Is(err, os.ErrDeadlineExceeded) {
+				a.n.Fail()
+			}
 			http.Error(w, err.Error(), http.StatusForbidden)
 			return
 		}
