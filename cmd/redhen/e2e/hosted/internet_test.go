@@ -159,11 +159,14 @@ func (n *internet) trustLayer() []byte {
 // await polls until try returns nil, and logs how long that took.
 func (n *internet) await(what string, try func() error) {
 	n.t.Helper()
-	lastLog := time.Now()
+	var lastLog time.Time
+	var lastBeginning string
 	took := testkit.Eventually(n.t, n.timeout, 500*time.Millisecond, func() error {
 		err := try()
-		if err != nil && time.Since(lastLog) > 30*time.Second {
-			lastLog = time.Now()
+		// A new kind of error is logged at once, because a page shows a failed installation only once.
+		beginning := fmt.Sprintf("%.40v", err)
+		if err != nil && (beginning != lastBeginning || time.Since(lastLog) > 30*time.Second) {
+			lastLog, lastBeginning = time.Now(), beginning
 			n.t.Logf("waiting until %s: %.1000v", what, err)
 		}
 		return err
