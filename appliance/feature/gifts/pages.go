@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"path"
+	"slices"
 	"strconv"
 	"time"
 
@@ -202,6 +203,7 @@ type giftDownloadBody struct {
 	SDCards             []flash.Target
 	FlashProgress       cardFlashProgress
 	SDCardError         string // error concerning the selected SD card
+	HasJoined           bool   // the box is in the circle, but the friend has not set it up yet
 }
 
 func (p *Pages) handleGiftDownloadPage(q *page.Request) error { return p.renderGiftDownloadPage(q, "") }
@@ -211,7 +213,17 @@ func (p *Pages) renderGiftDownloadPage(q *page.Request, manifestErr string) erro
 	if !ok {
 		return nil
 	}
-	return q.Render("present", p.buildGiftDownloadPage(q, giftDownloadBody{giftPackage: g, ID: q.R.PathValue("id"), ImagerManifestError: manifestErr}))
+	b := giftDownloadBody{giftPackage: g, ID: q.R.PathValue("id"), ImagerManifestError: manifestErr}
+	if !g.IsPartner {
+		pending := p.Preparer.PendingGifts()
+		i := slices.IndexFunc(pending, func(other circle.PendingGift) bool { return other.TicketID == g.TicketID })
+		if i < 0 { // the gift was set up or cancelled
+			q.Redirect("/circle")
+			return nil
+		}
+		b.HasJoined = pending[i].HasJoined
+	}
+	return q.Render("present", p.buildGiftDownloadPage(q, b))
 }
 
 // buildGiftDownloadPage returns the page from which the files for a preconfigured box are

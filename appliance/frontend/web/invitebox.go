@@ -230,7 +230,11 @@ func (q *request) handleJoinDecision(f *page.Form) error {
 }
 
 func (q *request) handleRevokeTicket(f *page.Form) error {
-	if err := page.Run(q.Request, boxapi.RevokeTicket, boxapi.TicketRequest{Ticket: f.Get("ticket")}); err != nil && !errors.Is(err, pair.ErrNoOpenTicket) {
+	err := page.Run(q.Request, boxapi.RevokeTicket, boxapi.TicketRequest{Ticket: f.Get("ticket")})
+	if errors.Is(err, pair.ErrNoOpenTicket) {
+		return q.RedirectWithMessage("/circle", q.Translate("invite.not-open"))
+	}
+	if err != nil {
 		return err
 	}
 	return q.RedirectWithMessage("/invite/box", q.Translate("invite.revoked"))

@@ -30,7 +30,7 @@ func (q *request) handleInviteUser(f *page.Form) error {
 	}
 	name := f.Get("person")
 	if instead := f.Get("instead"); instead != "" {
-		if err := q.revokeInvitation(instead); err != nil {
+		if _, err := q.revokeInvitation(instead); err != nil {
 			return q.RenderFormError(f, err, q.renderInviteUser)
 		}
 	} else if f.Get("another") != name { // the keeper has not yet confirmed that the invitee differs from the users with similar names

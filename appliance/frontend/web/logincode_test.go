@@ -213,7 +213,9 @@ func TestInvitations_ListedAndRevoked(t *testing.T) {
 	path := extractLinkPath(t, res.Body, "/welcome/")
 	res = b.Get("/circle").WantHTML("Invited", "<strong>Clara</strong>", "by Ada Brown, expires")
 	b.Get("/circle").WantHTML("People in this circle: 1. Pending invitations: 1.", "up to 100 people")
-	b.PostForm("/circle/uninvite", "which", pagetest.Between(res.Body, `name="which" value="`, `"`)).WantHTML("@invite.revoked")
+	which := pagetest.Between(res.Body, `name="which" value="`, `"`)
+	b.PostForm("/circle/uninvite", "which", which).WantHTML("@invite.revoked")
+	b.PostForm("/circle/uninvite", "which", which).WantText("@invite.not-open").WantNo("@invite.revoked")
 	b.Get("/circle").WantHTML("@circle.most|n=1|most=100")
 	if code := w.newBrowser().Get(path).StatusCode; code != 410 {
 		t.Errorf("it still holds: %d", code)

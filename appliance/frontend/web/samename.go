@@ -49,14 +49,14 @@ func (q *request) findNameMatches(name string) (inviteUserBody, error) {
 }
 
 // revokeInvitation revokes the pending invitation with the given invitationID, if there is one.
-func (q *request) revokeInvitation(id string) error {
+func (q *request) revokeInvitation(id string) (wasOpen bool, _ error) {
 	open, err := q.cfg.CircleRecords.UserInvitations()
 	for _, i := range open {
 		if err == nil && invitationID(i) == id {
-			err = q.cfg.CircleRecords.RevokeUserInvitation(q.R.Context(), i.SecretHash, q.UserSession.Account)
+			return true, q.cfg.CircleRecords.RevokeUserInvitation(q.R.Context(), i.SecretHash, q.UserSession.Account)
 		}
 	}
-	return err
+	return false, err
 }
 
 // displayName returns the name under which pages show an account. It includes the login name if

@@ -63,8 +63,12 @@ func (q *request) listPendingInvitations() (list []pendingInvitation, err error)
 
 // handleRevokeInvitation revokes an invitation to a user.
 func (q *request) handleRevokeInvitation(f *page.Form) error {
-	if err := q.revokeInvitation(f.Get("which")); err != nil {
+	wasOpen, err := q.revokeInvitation(f.Get("which"))
+	if err != nil {
 		return err
+	}
+	if !wasOpen {
+		return q.RedirectWithMessage("/circle", q.Translate("invite.not-open"))
 	}
 	return q.RedirectWithMessage("/circle", q.Translate("invite.revoked"))
 }

@@ -140,7 +140,7 @@ func TestOutdatedPin_WarnsForCardAndStopsOnlyItsRelease(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "linux-image-amd64") {
 			t.Errorf("a release with an outdated kernel: %v", err)
 		}
-		for board, want := range map[layout.Board]string{layout.AMD64: "for linux-image-amd64, libc6,", layout.UEFIARM64: "not checked"} {
+		for board, want := range map[layout.Board]string{layout.AMD64: "for linux-image-amd64, libc6.", layout.UEFIARM64: "not checked"} {
 			if got := pinWarning(t.Context(), pins, board); !strings.Contains(got, want) || strings.Count(got, "\n") != 1 {
 				t.Errorf("%s: got %q, want one line with %q", board, got, want)
 			}

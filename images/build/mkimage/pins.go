@@ -57,5 +57,5 @@ func pinWarning(ctx context.Context, s pinChecker, b layout.Board) string {
 		return ""
 	}
 	return "Warning: Debian has security updates for " + strings.Join(names, ", ") +
-		", which newer source code or make pins brings into the image.\n"
+		". To include them, get the latest source code or run make pins, and build again.\n"
 }
