@@ -5,6 +5,8 @@ package gifts_test
 import (
 	"bytes"
 	"net/netip"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -17,8 +19,11 @@ import (
 	"redhen/appliance/i18n/usererror"
 	"redhen/appliance/system/firstboot"
 	"redhen/provision/bootconfig"
+	"redhen/provision/p2p/addrbook"
 	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/statedir"
 	"redhen/provision/testtier"
+	"redhen/provision/testtier/testkit"
 )
 
 // TestGift_JoinsWhenPluggedIn checks that a gift box that is plugged in behind a router joins the
@@ -69,10 +74,38 @@ func TestGift_JoinsWhenPluggedIn(t *testing.T) {
 	})
 }
 
+// A box receives and saves the other boxes' addresses in the first seconds after it has joined. A power
+// cut in that time leaves it with a used ticket and no address, behind a router that lets nobody in.
+func TestGift_FindsCircleByDirectoryAfterEarlyPowerCut(t *testing.T) {
+	testtier.LongOnly(t)
+	synctest.Test(t, func(t *testing.T) {
+		w := appliancetest.New(t, appliancetest.Config{Features: testFeatures})
+		w.Net.StartMainlineDHT(t, 100, 30)
+		behindRouter := func() *p2ptest.Machine { return w.Net.AddRouter(p2ptest.PortRestricted).AddMachine() }
+		mill := appliancetest.StartBoxWithCircle(w, "mill", "Mill Lane", "Henhouse", "anna", behindRouter())
+		gift := w.StartBoxFromSDCard(appliancetest.PrepareGift(t, mill, true).FirstBootSettings, behindRouter())
+		w.WaitUntil("the gift joins", 10*time.Minute, func() bool { return gift.BoxInfo().IsClaimed })
+		gift.Crash()
+		books := testkit.Value(filepath.Glob(filepath.Join(gift.StateDir, statedir.PeerAddressesFile+"*")))
+		for _, book := range books {
+			testkit.Must(t, os.Remove(book))
+		}
+		gift.Start()
+		if addrs := gift.Appliance.Core().Host.AddrsOf(mill.ID()); len(addrs) > 0 {
+			t.Fatalf("the gift still knows the addresses %v", addrs)
+		}
+		mill.MustWrite("anna", "/later.txt", []byte("later"))
+		gift.WaitForFile("anna", "/later.txt", []byte("later"), 10*time.Minute)
+	})
+}
+
 // acceptGift crashes and restarts the gift box, and then makes the user gil accept it as its
 // keeper.
 func acceptGift(t *testing.T, w *appliancetest.Env, gift *appliancetest.Box, p circle.PreparedGift) {
 	t.Helper()
+	w.WaitUntil("the gift has saved every box's addresses, which it needs without a directory", time.Minute, func() bool {
+		return len(addrbook.ReadBoxIDs(gift.StateDir)) >= len(gift.Circle().Roster().ActiveBoxes())
+	})
 	gift.Crash()
 	gift.Start()
 	if !gift.Appliance.Core().FirstBoot.MatchesClaimCode(p.ClaimCode) || !gift.Circle().IsUnclaimedGift() {

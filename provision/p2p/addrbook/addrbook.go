@@ -116,6 +116,8 @@ type Book struct {
 	path string // empty if the book is not persisted
 	log  *slog.Logger
 
+	saveMu sync.Mutex // held during a save, so that a second Save waits until the records are on disk
+
 	mu                   sync.Mutex
 	recordsByBox         map[ident.BoxID]verifiedRecord
 	maxOwnSeqHeldByPeers int64 // highest Seq among our earlier records that peers sent back; a new record must exceed it
@@ -380,6 +382,8 @@ func (b *Book) TimeUntilSave(lastSaved time.Time) time.Duration {
 
 // Save writes the book to disk if it has changed.
 func (b *Book) Save() error {
+	b.saveMu.Lock()
+	defer b.saveMu.Unlock()
 	b.mu.Lock()
 	dirty := b.dirty && b.path != ""
 	b.dirty, b.needsUrgentSave = false, false
