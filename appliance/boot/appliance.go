@@ -24,6 +24,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"time"
 
 	"redhen/appliance/circle/staleroster"
 	"redhen/appliance/core"
@@ -115,6 +116,7 @@ func openAppliance(cfg Config, releasePort func()) (_ *Appliance, err error) {
 	if err := a.openHTTPListener(); err != nil {
 		return nil, err
 	}
+	a.condition.openedAt = time.Now()
 	return a, nil
 }
 

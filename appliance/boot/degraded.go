@@ -29,10 +29,10 @@ import (
 
 // condition knows whether a box that has opened is degraded.
 type condition struct {
-	core         *core.Core
-	identity     *identity.Identity
-	disk         *stateDisk
-	runningSince time.Time // when Run was called
+	core     *core.Core
+	identity *identity.Identity
+	disk     *stateDisk
+	openedAt time.Time // when Open returned
 }
 
 // DegradedReason returns the reason why the box cannot operate normally, or the zero value if it
@@ -97,7 +97,7 @@ const logReplayGracePeriod = 2 * time.Second
 // degradedReasonAfterReplay is like DegradedReason, but first gives a box that has just started the
 // time to recover its circle state.
 func (c *condition) degradedReasonAfterReplay(ctx context.Context) degraded.Reason {
-	if deadline := c.runningSince.Add(logReplayGracePeriod); time.Now().Before(deadline) {
+	if deadline := c.openedAt.Add(logReplayGracePeriod); time.Now().Before(deadline) {
 		ctx, cancel := context.WithDeadline(ctx, deadline)
 		defer cancel()
 		c.waitForCircleState(ctx)

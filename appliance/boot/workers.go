@@ -6,7 +6,6 @@ import (
 	"net"
 	"net/http"
 	"slices"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -78,7 +77,6 @@ func inMode(mode core.Modes, workers []core.Worker) []core.Worker {
 // the reason.
 func (a *Appliance) Run(ctx context.Context) error {
 	defer a.close()
-	a.condition.runningSince = time.Now()
 	group, ctx := errgroup.WithContext(ctx)
 	workers := a.workers()
 	if a.core.Release.IsReleaseTooOld {

@@ -298,9 +298,12 @@ func TestArchive_SharesADiskWithBackupsAndLetsItGo(t *testing.T) {
 		cancel()
 		reader.Wait()
 		time.Sleep(localIdleTime + time.Second)
-		if b.findSource(disk.ID).connection.current != nil {
+		connection := b.findSource(disk.ID).connection
+		connection.mu.Lock()
+		if connection.current != nil {
 			t.Error("the idle disk stays mounted")
 		}
+		connection.mu.Unlock()
 
 		b.add(Target{Kind: Disk, Name: "Red", VolumeID: "red"})
 		wantUnavailable(t, b.fetch(unknownChunk, true), "backup.source.plug-in", "Red")
