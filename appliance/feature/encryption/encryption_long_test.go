@@ -217,7 +217,7 @@ func TestEncryption_MergeKeepsOldCodeUntilNewOneIsConfirmed(t *testing.T) {
 		s.oak.Stop()
 		s.powerCycle(s.mill) // elm helps although nobody has turned locking on in its circle
 		s.mustOpen(s.mill)
-		s.WaitUntil("the two remaining boxes have a leader", time.Minute, func() bool { return s.mill.RaftNode().ReadBarrier(t.Context()) == nil })
+		s.WaitUntil("the two remaining boxes have a leader", time.Minute, func() bool { return s.mill.RaftNode().ReadBarrier(s.t.Context()) == nil })
 		s.mustAccept(s.mill, 3, true, "cleo")
 		elm.Stop()
 		s.powerCycle(s.mill)
