@@ -232,7 +232,7 @@ func (q *request) handleJoinDecision(f *page.Form) error {
 func (q *request) handleRevokeTicket(f *page.Form) error {
 	err := page.Run(q.Request, boxapi.RevokeTicket, boxapi.TicketRequest{Ticket: f.Get("ticket")})
 	if errors.Is(err, pair.ErrNoOpenTicket) {
-		return q.RedirectWithMessage("/circle", q.Translate("invite.not-open"))
+		return q.RedirectWithMessage("/invite/box", q.Translate("invite.not-open"))
 	}
 	if err != nil {
 		return err
