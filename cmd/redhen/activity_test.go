@@ -19,6 +19,8 @@ func TestActivityLine_GivesWayToOutputAndPrompts(t *testing.T) {
 			t.Helper()
 			time.Sleep(d)
 			synctest.Wait()
+			line.mu.Lock() // the line holds this lock while it writes to the screen
+			defer line.mu.Unlock()
 			if screen.String() != want {
 				t.Errorf("the screen got %q, want %q", screen.String(), want)
 			}
