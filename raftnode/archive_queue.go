@@ -36,9 +36,10 @@ type archiveQueue struct {
 	contents map[manifest.Fingerprint]*awaitedContent
 	bytes    int64 // the sum of awaitedContent.missingBytes
 	// lowestEntryIndex is at most the entryIndex of every content.
-	lowestEntryIndex uint64
-	err              error // why the last pass has failed
-	lastNotice       time.Time
+	lowestEntryIndex  uint64
+	err               error // why the last pass has failed
+	fetchedBytesAtErr int64 // what all spaces had fetched from the archive by then
+	lastNotice        time.Time
 
 	archiveWake, peersWake chan struct{}
 }
@@ -197,6 +198,11 @@ func (m *missingChunks) archiveBacklog() ArchiveBacklog {
 		Bytes:      m.awaited.bytes,
 		Err:        m.awaited.err,
 	}
+	// On a slow line, the next pass can wait for minutes behind other spaces that the archive is serving.
+	hasAnswered := m.replica.core.archive.fetchedBytes.Load() > m.awaited.fetchedBytesAtErr
+	if hasAnswered && b.IsUnreachable() && !errors.Is(b.Err, ErrArchivePartlyUnavailable) {
+		b.Err = nil
+	}
 	m.mu.Unlock()
 	if b.Files > 0 && m.hasOfflineVoter() {
 		return ArchiveBacklog{IsComplete: b.IsComplete}
@@ -253,7 +259,7 @@ func (m *missingChunks) runArchiveFetcher(ctx context.Context) {
 		began := time.Now()
 		err := pass.run(ctx)
 		m.mu.Lock()
-		m.awaited.err = err
+		m.awaited.err, m.awaited.fetchedBytesAtErr = err, m.replica.core.archive.fetchedBytes.Load()
 		m.mu.Unlock()
 		if err == nil || pass.hasFetched.Load() {
 			delay = 0

@@ -253,6 +253,32 @@ func TestArchive_AbsenceIsNoLoss(t *testing.T) {
 	})
 }
 
+func TestArchive_IsReachableOnceItHasAnswered(t *testing.T) {
+	withArchiveFixture(t, func(f archiveFixture) {
+		f.putDated("opened", randomBytes(1, 40_000), 1)
+		f.putDated("queued", randomBytes(2, 40_000), 2)
+		f.backUp()
+		f.archive.change(func() { f.archive.err = errUnplugged })
+		f.restartWithoutChunks()
+		expect := func(when string, isUnreachable bool) {
+			f.Helper()
+			time.Sleep(5 * time.Minute)
+			if b := f.box.Node.ArchiveBacklog(); b.Files == 0 || b.IsUnreachable() != isUnreachable {
+				f.Errorf("backlog %s: %+v", when, b)
+			}
+		}
+		expect("while the archive is away", true)
+
+		f.archive.change(func() { f.archive.err, f.archive.isHeld = nil, true })
+		_, err := f.box.ReadFile(f.ctx, f.space, "opened")
+		f.must(err)
+		expect("while its requests wait behind others", false)
+
+		f.archive.change(func() { f.archive.err, f.archive.isHeld = errUnplugged, false })
+		expect("after the archive has gone again", true)
+	})
+}
+
 func TestArchive_DeniedFileIsBrokenUntilArchiveGainsIt(t *testing.T) {
 	withArchiveFixture(t, func(f archiveFixture) {
 		t := f.T
