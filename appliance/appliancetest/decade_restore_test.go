@@ -5,6 +5,7 @@ package appliancetest_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -17,6 +18,7 @@ import (
 	"redhen/appliance/feature/backups/rebuild"
 	"redhen/appliance/feature/sharing/sharelink"
 	"redhen/appliance/files/space"
+	"redhen/appliance/i18n"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/testtier/testkit"
 )
@@ -107,7 +109,14 @@ func (r *partnerRestore) target(h *decadeHouse) (t backup.Target) {
 func (r *partnerRestore) backUp() {
 	h, began := r.anyHouse(), time.Now()
 	r.waitForAllChanges(h)
-	must(r.t, backupsOf(h).Run(r.t.Context(), r.target(h).ID))
+	r.waitUntil("no other house is sending its scheduled backup", func() bool {
+		err := backupsOf(h).Run(r.t.Context(), r.target(h).ID)
+		if refusal, ok := errors.AsType[*i18n.Error](err); ok && refusal.Code() == "backup-busy" {
+			return false
+		}
+		must(r.t, err)
+		return true
+	})
 	result := r.target(h).History.BackupResult
 	if result.LastBackup.Before(began.Truncate(time.Second)) || result.UnreadableFiles > 0 {
 		r.t.Fatalf("the backup at %s has the result %+v", h.Name, result)
