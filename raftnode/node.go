@@ -35,6 +35,7 @@ package raftnode
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/catalog"
@@ -111,7 +112,7 @@ func newNode(cfg Config) (*Node, error) {
 	}
 	n.placementPlanner = &placementPlanner{
 		cfg: &b.cfg, log: b.log, peerTracker: b.peerTracker, watermarkTracker: b.watermarkTracker, replicas: &b.replicas, circleReader: b.circleReader, activitySignal: &b.activitySignal,
-		spawn: b.spawn, backlogs: b.backlogs, proposer: n.proposer,
+		spawn: b.spawn, backlogs: b.backlogs, proposer: n.proposer, capacityAwaitedSince: map[ident.BoxID]time.Time{},
 	}
 	n.watermarkUpdater = &watermarkUpdater{
 		log: b.log, replicaDir: b.replicaDir, peerTracker: b.peerTracker, watermarkTracker: b.watermarkTracker, replicas: &b.replicas, circleReader: b.circleReader,

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"log/slog"
 
@@ -34,6 +35,8 @@ type placementPlanner struct {
 	evictionManager   *evictionManager // handles spaces that a keeper has evicted from a box, and asks all boxes for their status
 	rebalanceSchedule rebalanceSchedule
 	absenceTracker    absenceTracker
+	// capacityAwaitedSince has the time at which a plan first waited for the capacity of each box.
+	capacityAwaitedSince map[ident.BoxID]time.Time
 }
 
 // run recomputes the replica placements while this box leads the circle shard. It does so at every
@@ -99,6 +102,9 @@ func (pl *placementPlanner) plan(ctx context.Context) (pending bool, _ error) {
 		changes = pl.planNextRebalanceMove(ctx, boxes, spaces)
 	}
 	for _, c := range changes {
+		if pl.awaitsCapacity(c, boxes, spaces) {
+			continue
+		}
 		if len(c.Replicas) == 0 {
 			pl.evictionManager.evictLastCopies(ctx, boxes, spaces, c.Shard, versions[c.Shard])
 			continue

@@ -1,10 +1,42 @@
 package raftnode
 
 import (
+	"slices"
+	"time"
+
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/fsm/placement"
 )
+
+// capacityReportTimeout is how long the planner waits for a box to report its capacity. After that, it
+// assumes that everything fits.
+const capacityReportTimeout = 30 * time.Second
+
+// awaitsCapacity reports whether a change must wait, because it puts files on a box that has not
+// reported its capacity, such as one that has just joined. A replica that does not fit would fill that
+// box, and would stay there unless another house has room for it.
+func (pl *placementPlanner) awaitsCapacity(c placement.Change, boxes []placement.Box, spaces []placement.Space) bool {
+	isUnknown := func(id ident.BoxID) bool {
+		return slices.ContainsFunc(boxes, func(b placement.Box) bool { return b.ID == id && b.DiskCapacity == 0 })
+	}
+	i := slices.IndexFunc(spaces, func(s placement.Space) bool { return s.ID == c.Shard })
+	// A box learns from the circle shard that it has to report. If this box does not report, none does.
+	if c.Shard == ident.CircleShard || i < 0 || spaces[i].ReplicaSizeBytes == 0 || isUnknown(pl.cfg.Box) {
+		return false
+	}
+	isAwaited := false
+	for _, r := range c.Replicas {
+		if !isUnknown(r.Box) || slices.ContainsFunc(spaces[i].Replicas, func(old placement.Replica) bool { return old.Box == r.Box }) {
+			continue
+		}
+		if pl.capacityAwaitedSince[r.Box].IsZero() {
+			pl.capacityAwaitedSince[r.Box] = time.Now()
+		}
+		isAwaited = isAwaited || time.Since(pl.capacityAwaitedSince[r.Box]) < capacityReportTimeout
+	}
+	return isAwaited
+}
 
 // fillCapacitiesAndSpaceSizes adds the sizes of the spaces and the capacities of the boxes to the planner's
 // input, as far as they have been reported. Below format level 2 nothing is reported, and no

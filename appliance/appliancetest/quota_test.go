@@ -16,6 +16,7 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/facts"
+	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/statedir"
 	"redhen/provision/testtier"
 	"redhen/raftnode/fsm/circlestate"
@@ -76,6 +77,24 @@ func mustStorePhotos(t testing.TB, b *appliancetest.Box, want int64) {
 func requestAsZoe(box *appliancetest.Box, method, path string, body []byte) pagetest.Response {
 	basic := base64.StdEncoding.EncodeToString([]byte("zoe:" + appliancetest.PasswordFor("zoe")))
 	return box.NewBrowser().Do(method, path, bytes.NewReader(body), "Authorization", "Basic "+basic, "Depth", "0")
+}
+
+func TestQuota_JoiningBoxGetsOnlyWhatFits(t *testing.T) {
+	testtier.LongOnly(t)
+	synctest.Test(t, func(t *testing.T) {
+		w := newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
+		oak := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
+		oak.CreateCircle("Henhouse", "ada")
+		oak.AddAccount("zoe")
+		addPhotos(oak, "zoe", 0, 12)
+		addPhotos(oak, "ada", 12, 14)
+		mill := w.AddStoppedBox("mill", "Mill Lane", w.Net.AddMachine())
+		mill.FreeSpace = func() (int64, error) { return facts.DiskReserveBytes + 8*photoBytes - storedChunkBytes(mill), nil }
+		mill.Start()
+		mill.Join(oak, "bert")
+		time.Sleep(5 * time.Minute)
+		mustStorePhotos(t, mill, 2)
+	})
 }
 
 func TestQuota_KeeperLimitsSpaceGivenToOthers(t *testing.T) {
