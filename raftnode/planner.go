@@ -35,8 +35,7 @@ type placementPlanner struct {
 	evictionManager   *evictionManager // handles spaces that a keeper has evicted from a box, and asks all boxes for their status
 	rebalanceSchedule rebalanceSchedule
 	absenceTracker    absenceTracker
-	// capacityAwaitedSince has the time at which a plan first waited for the capacity of each box.
-	capacityAwaitedSince map[ident.BoxID]time.Time
+	firstPlannedAt    map[ident.BoxID]time.Time // when each box first appeared in the input of a plan
 }
 
 // run recomputes the replica placements while this box leads the circle shard. It does so at every
@@ -101,8 +100,9 @@ func (pl *placementPlanner) plan(ctx context.Context) (pending bool, _ error) {
 	if len(changes) == 0 && !pending && refused == nil {
 		changes = pl.planNextRebalanceMove(ctx, boxes, spaces)
 	}
+	awaited := pl.boxesAwaitingCapacity(boxes)
 	for _, c := range changes {
-		if pl.awaitsCapacity(c, boxes, spaces) {
+		if addsFilesTo(awaited, c, spaces) {
 			continue
 		}
 		if len(c.Replicas) == 0 {

@@ -9,33 +9,41 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// capacityReportTimeout is how long the planner waits for a box to report its capacity. After that, it
-// assumes that everything fits.
+// capacityReportTimeout is how long the planner waits for the capacity of a box that is new to it. After
+// that, it assumes that everything fits.
 const capacityReportTimeout = 30 * time.Second
 
-// awaitsCapacity reports whether a change must wait, because it puts files on a box that has not
-// reported its capacity, such as one that has just joined. A replica that does not fit would fill that
-// box, and would stay there unless another house has room for it.
-func (pl *placementPlanner) awaitsCapacity(c placement.Change, boxes []placement.Box, spaces []placement.Space) bool {
-	isUnknown := func(id ident.BoxID) bool {
-		return slices.ContainsFunc(boxes, func(b placement.Box) bool { return b.ID == id && b.DiskCapacity == 0 })
+// boxesAwaitingCapacity returns the boxes that have not reported their capacity yet, such as one that
+// has just joined. It returns none if this box does not report its own.
+func (pl *placementPlanner) boxesAwaitingCapacity(boxes []placement.Box) (awaited []ident.BoxID) {
+	isReporting := false
+	for _, b := range boxes {
+		if pl.firstPlannedAt[b.ID].IsZero() {
+			pl.firstPlannedAt[b.ID] = time.Now()
+		}
+		if b.ID == pl.cfg.Box {
+			isReporting = b.DiskCapacity > 0
+		} else if b.DiskCapacity == 0 && time.Since(pl.firstPlannedAt[b.ID]) < capacityReportTimeout {
+			awaited = append(awaited, b.ID)
+		}
 	}
+	if !isReporting {
+		return nil
+	}
+	return awaited
+}
+
+// addsFilesTo reports whether a change gives one of the boxes a new replica of a space with files. Such a
+// change must wait for the box's capacity. A replica that does not fit would fill the box, and would stay
+// there unless another house has room for it.
+func addsFilesTo(boxes []ident.BoxID, c placement.Change, spaces []placement.Space) bool {
 	i := slices.IndexFunc(spaces, func(s placement.Space) bool { return s.ID == c.Shard })
-	// A box learns from the circle shard that it has to report. If this box does not report, none does.
-	if c.Shard == ident.CircleShard || i < 0 || spaces[i].ReplicaSizeBytes == 0 || isUnknown(pl.cfg.Box) {
+	if c.Shard == ident.CircleShard || i < 0 || spaces[i].ReplicaSizeBytes == 0 {
 		return false
 	}
-	isAwaited := false
-	for _, r := range c.Replicas {
-		if !isUnknown(r.Box) || slices.ContainsFunc(spaces[i].Replicas, func(old placement.Replica) bool { return old.Box == r.Box }) {
-			continue
-		}
-		if pl.capacityAwaitedSince[r.Box].IsZero() {
-			pl.capacityAwaitedSince[r.Box] = time.Now()
-		}
-		isAwaited = isAwaited || time.Since(pl.capacityAwaitedSince[r.Box]) < capacityReportTimeout
-	}
-	return isAwaited
+	return slices.ContainsFunc(c.Replicas, func(r placement.Replica) bool {
+		return slices.Contains(boxes, r.Box) && !slices.ContainsFunc(spaces[i].Replicas, func(old placement.Replica) bool { return old.Box == r.Box })
+	})
 }
 
 // fillCapacitiesAndSpaceSizes adds the sizes of the spaces and the capacities of the boxes to the planner's
