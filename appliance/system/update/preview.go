@@ -117,13 +117,20 @@ func (u *Updater) InstallStaged(ctx context.Context, number uint64) (layout.Rele
 
 // removeAbandonedUpload deletes a staged file that the keeper has not installed in time.
 func (u *Updater) removeAbandonedUpload() {
-	if u.store.dir == "" || !u.installMu.TryLock() {
+	// The box refuses updates while the lock is held, so a poll takes it only if there is work.
+	if !u.hasAbandonedUpload() || !u.installMu.TryLock() {
 		return
 	}
 	defer u.installMu.Unlock()
-	path := u.store.path(stagedFileName)
-	info, err := os.Stat(path)
-	if err == nil && time.Since(info.ModTime()).Abs() > stagedLifetime {
-		os.Remove(path) // after a failure, the next poll tries again
+	if u.hasAbandonedUpload() {
+		os.Remove(u.store.path(stagedFileName)) // after a failure, the next poll tries again
 	}
+}
+
+func (u *Updater) hasAbandonedUpload() bool {
+	if u.store.dir == "" {
+		return false
+	}
+	info, err := os.Stat(u.store.path(stagedFileName))
+	return err == nil && time.Since(info.ModTime()).Abs() > stagedLifetime
 }

@@ -83,6 +83,23 @@ func TestStage_AbandonedFileIsDeleted(t *testing.T) {
 	})
 }
 
+func TestStage_PollForAbandonedFileRefusesNoUpdate(t *testing.T) {
+	b := newStagingBox(t)
+	polled := make(chan struct{})
+	go func() {
+		defer close(polled)
+		for range 20_000 {
+			b.removeAbandonedUpload()
+		}
+	}()
+	defer func() { <-polled }()
+	for range 20_000 {
+		if _, err := b.InstallStaged(t.Context(), 11); !errors.Is(err, ErrNotStaged) {
+			t.Fatalf("got %v", err)
+		}
+	}
+}
+
 func TestCheck_KeepsLongestNotesUntilNextRelease(t *testing.T) {
 	b, server := newBoxWithIndex(t)
 	for i, notes := range []string{strings.Repeat("<", releasenotes.MaxSize), ""} {
