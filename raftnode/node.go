@@ -112,7 +112,7 @@ func newNode(cfg Config) (*Node, error) {
 	}
 	n.placementPlanner = &placementPlanner{
 		cfg: &b.cfg, log: b.log, peerTracker: b.peerTracker, watermarkTracker: b.watermarkTracker, replicas: &b.replicas, circleReader: b.circleReader, activitySignal: &b.activitySignal,
-		spawn: b.spawn, backlogs: b.backlogs, proposer: n.proposer, firstPlannedAt: map[ident.BoxID]time.Time{},
+		spawn: b.spawn, backlogs: b.backlogs, proposer: n.proposer, onlineSince: map[ident.BoxID]time.Time{},
 	}
 	n.watermarkUpdater = &watermarkUpdater{
 		log: b.log, replicaDir: b.replicaDir, peerTracker: b.peerTracker, watermarkTracker: b.watermarkTracker, replicas: &b.replicas, circleReader: b.circleReader,

@@ -35,7 +35,7 @@ type placementPlanner struct {
 	evictionManager   *evictionManager // handles spaces that a keeper has evicted from a box, and asks all boxes for their status
 	rebalanceSchedule rebalanceSchedule
 	absenceTracker    absenceTracker
-	firstPlannedAt    map[ident.BoxID]time.Time // when each box first appeared in the input of a plan
+	onlineSince       map[ident.BoxID]time.Time // since when the plans have seen each box online
 }
 
 // run recomputes the replica placements while this box leads the circle shard. It does so at every

@@ -9,8 +9,8 @@ import (
 	"redhen/raftnode/fsm/placement"
 )
 
-// capacityReportTimeout is how long the planner waits for the capacity of a box that is new to it. After
-// that, it assumes that everything fits.
+// capacityReportTimeout is how long the planner waits for the capacity of a box that has come online.
+// After that, it assumes that everything fits.
 const capacityReportTimeout = 30 * time.Second
 
 // boxesAwaitingCapacity returns the boxes that have not reported their capacity yet, such as one that
@@ -18,12 +18,16 @@ const capacityReportTimeout = 30 * time.Second
 func (pl *placementPlanner) boxesAwaitingCapacity(boxes []placement.Box) (awaited []ident.BoxID) {
 	isReporting := false
 	for _, b := range boxes {
-		if pl.firstPlannedAt[b.ID].IsZero() {
-			pl.firstPlannedAt[b.ID] = time.Now()
+		if b.IsOffline {
+			delete(pl.onlineSince, b.ID) // it gets no new replica, and cannot report
+			continue
+		}
+		if pl.onlineSince[b.ID].IsZero() {
+			pl.onlineSince[b.ID] = time.Now()
 		}
 		if b.ID == pl.cfg.Box {
 			isReporting = b.DiskCapacity > 0
-		} else if b.DiskCapacity == 0 && time.Since(pl.firstPlannedAt[b.ID]) < capacityReportTimeout {
+		} else if b.DiskCapacity == 0 && time.Since(pl.onlineSince[b.ID]) < capacityReportTimeout {
 			awaited = append(awaited, b.ID)
 		}
 	}

@@ -81,6 +81,19 @@ func requestAsZoe(box *appliancetest.Box, method, path string, body []byte) page
 
 func TestQuota_JoiningBoxGetsOnlyWhatFits(t *testing.T) {
 	testtier.LongOnly(t)
+	testJoiningBoxGetsOnlyWhatFits(t, func(*appliancetest.Box) {})
+}
+
+func TestQuota_JoiningBoxGetsOnlyWhatFitsAfterPowerCut(t *testing.T) {
+	testtier.LongOnly(t)
+	testJoiningBoxGetsOnlyWhatFits(t, func(mill *appliancetest.Box) {
+		mill.Stop()
+		time.Sleep(5 * time.Minute)
+		mill.Start()
+	})
+}
+
+func testJoiningBoxGetsOnlyWhatFits(t *testing.T, afterJoin func(*appliancetest.Box)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
 		oak := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
@@ -92,6 +105,7 @@ func TestQuota_JoiningBoxGetsOnlyWhatFits(t *testing.T) {
 		mill.FreeSpace = func() (int64, error) { return facts.DiskReserveBytes + 8*photoBytes - storedChunkBytes(mill), nil }
 		mill.Start()
 		mill.Join(oak, "bert")
+		afterJoin(mill)
 		time.Sleep(5 * time.Minute)
 		mustStorePhotos(t, mill, 2)
 	})
