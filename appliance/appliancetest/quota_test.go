@@ -3,6 +3,7 @@ package appliancetest_test
 import (
 	"bytes"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io/fs"
 	"net/http"
@@ -81,34 +82,52 @@ func requestAsZoe(box *appliancetest.Box, method, path string, body []byte) page
 
 func TestQuota_JoiningBoxGetsOnlyWhatFits(t *testing.T) {
 	testtier.LongOnly(t)
-	testJoiningBoxGetsOnlyWhatFits(t, func(*appliancetest.Box) {})
-}
-
-func TestQuota_JoiningBoxGetsOnlyWhatFitsAfterPowerCut(t *testing.T) {
-	testtier.LongOnly(t)
-	testJoiningBoxGetsOnlyWhatFits(t, func(mill *appliancetest.Box) {
-		mill.Stop()
-		time.Sleep(5 * time.Minute)
-		mill.Start()
-	})
-}
-
-func testJoiningBoxGetsOnlyWhatFits(t *testing.T, afterJoin func(*appliancetest.Box)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
-		oak := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
-		oak.CreateCircle("Henhouse", "ada")
-		oak.AddAccount("zoe")
-		addPhotos(oak, "zoe", 0, 12)
-		addPhotos(oak, "ada", 12, 14)
-		mill := w.AddStoppedBox("mill", "Mill Lane", w.Net.AddMachine())
-		mill.FreeSpace = func() (int64, error) { return facts.DiskReserveBytes + 8*photoBytes - storedChunkBytes(mill), nil }
+		oak, mill := newCircleAndSmallBox(t)
 		mill.Start()
 		mill.Join(oak, "bert")
-		afterJoin(mill)
 		time.Sleep(5 * time.Minute)
 		mustStorePhotos(t, mill, 2)
 	})
+}
+
+func TestQuota_BoxThatRestartsBeforeReportingGetsOnlyWhatFits(t *testing.T) {
+	testtier.LongOnly(t)
+	synctest.Test(t, func(t *testing.T) {
+		oak, mill := newCircleAndSmallBox(t)
+		freeSpace := mill.FreeSpace
+		mill.FreeSpace = nil // the box stops before it has a capacity to report
+		mill.Start()
+		mill.Join(oak, "bert")
+		mill.Stop()
+		time.Sleep(5 * time.Minute)
+
+		// After the restart, its heartbeats arrive before its report.
+		measuredAt := time.Now().Add(3 * time.Second)
+		mill.FreeSpace = func() (int64, error) {
+			if time.Now().Before(measuredAt) {
+				return 0, errors.New("the free space is not known yet")
+			}
+			return freeSpace()
+		}
+		mill.Start()
+		time.Sleep(5 * time.Minute)
+		mustStorePhotos(t, mill, 2)
+	})
+}
+
+// newCircleAndSmallBox returns the only box of a circle, and a stopped box with room for eight photos.
+// One account of the circle has twelve photos, and another has two.
+func newCircleAndSmallBox(t *testing.T) (oak, mill *appliancetest.Box) {
+	w := newSimulation(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
+	oak = w.StartBox("oak", "Oak Street", w.Net.AddMachine())
+	oak.CreateCircle("Henhouse", "ada")
+	oak.AddAccount("zoe")
+	addPhotos(oak, "zoe", 0, 12)
+	addPhotos(oak, "ada", 12, 14)
+	mill = w.AddStoppedBox("mill", "Mill Lane", w.Net.AddMachine())
+	mill.FreeSpace = func() (int64, error) { return facts.DiskReserveBytes + 8*photoBytes - storedChunkBytes(mill), nil }
+	return oak, mill
 }
 
 func TestQuota_KeeperLimitsSpaceGivenToOthers(t *testing.T) {

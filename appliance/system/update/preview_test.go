@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
@@ -85,14 +86,13 @@ func TestStage_AbandonedFileIsDeleted(t *testing.T) {
 
 func TestStage_PollForAbandonedFileRefusesNoUpdate(t *testing.T) {
 	b := newStagingBox(t)
-	polled := make(chan struct{})
-	go func() {
-		defer close(polled)
-		for range 20_000 {
+	var poller sync.WaitGroup
+	t.Cleanup(poller.Wait)
+	poller.Go(func() {
+		for t.Context().Err() == nil {
 			b.removeAbandonedUpload()
 		}
-	}()
-	defer func() { <-polled }()
+	})
 	for range 20_000 {
 		if _, err := b.InstallStaged(t.Context(), 11); !errors.Is(err, ErrNotStaged) {
 			t.Fatalf("got %v", err)
