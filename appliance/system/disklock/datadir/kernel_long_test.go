@@ -31,13 +31,19 @@ func newKernelBox(t testing.TB, sizeBytes int64, wipe bool) (*testBox, *fscryptt
 // writeAndDeleteSecrets leaves plaintext in all free blocks.
 func writeAndDeleteSecrets(t *testing.T, v *fscrypttest.Volume) {
 	dir, content := filepath.Join(v.Dir, "deleted"), []byte(strings.Repeat(secret, 50_000))
-	restore := disk.ReleaseKernelReserve(v.Dir)
-	err := os.Mkdir(dir, 0o700)
-	for n := 0; err == nil; n++ {
-		err = os.WriteFile(filepath.Join(dir, fmt.Sprint(n)), content, 0o600)
+	fill := func(prefix string, content []byte) {
+		var err error
+		for n := 0; err == nil; n++ {
+			err = os.WriteFile(filepath.Join(dir, fmt.Sprint(prefix, n)), content, 0o600)
+		}
+		v.Remount()
 	}
-	restore()
-	v.Remount()
+	must(t, os.Mkdir(dir, 0o700))
+	fill("large", content)
+	// When ext4 flushes a large file, it may need a block of its reserve for the file's extent tree, and
+	// retries forever if there is none. The reserve is therefore filled with files of one block.
+	disk.ReleaseKernelReserve(v.Dir) // until the next mount
+	fill("small", content[:4096])
 	must(t, os.RemoveAll(dir))
 	if len(v.Search(secret)) == 0 {
 		t.Fatal("the search finds nothing before the migration")
