@@ -156,16 +156,22 @@ func TestManager_FormatsCopiesAndErases(t *testing.T) {
 	waitFor(Restarting)
 	must(t, m.Cancel())
 
-	head := func() []byte {
+	// Ext4 puts a new directory into a random block group, so the chunks can be anywhere.
+	isInImage := func(matches func(piece []byte) bool) bool {
 		f, err := os.Open(image)
 		must(t, err)
 		defer f.Close()
-		b := make([]byte, 300<<20)
-		_, err = f.ReadAt(b, 0)
-		must(t, err)
-		return b
+		piece := make([]byte, 1<<20)
+		for at := int64(0); at < minDiskSize; at += int64(len(piece)) {
+			_, err = f.ReadAt(piece, at)
+			must(t, err)
+			if matches(piece) {
+				return true
+			}
+		}
+		return false
 	}
-	if !bytes.Contains(head(), []byte(secretText)) {
+	if !isInImage(func(piece []byte) bool { return bytes.Contains(piece, []byte(secretText)) }) {
 		t.Fatal("no chunk is on the disk")
 	}
 	must(t, m.EraseOldDisk(device, name))
@@ -175,7 +181,8 @@ func TestManager_FormatsCopiesAndErases(t *testing.T) {
 	must(t, m.Cancel())
 	must(t, m.EraseOldDisk(device, name)) // a partly erased disk is still listed
 	waitFor(Erased)
-	if all := m.CandidateDisks(); slices.Max(head()) != 0 || len(m.OldDisks()) > 0 || all[0].IsInitialized || all[0].HasDataPartition {
+	hasData := isInImage(func(piece []byte) bool { return bytes.Count(piece, []byte{0}) < len(piece) })
+	if all := m.CandidateDisks(); hasData || len(m.OldDisks()) > 0 || all[0].IsInitialized || all[0].HasDataPartition {
 		t.Errorf("the disk is not blank: %+v", all)
 	}
 }
