@@ -188,7 +188,8 @@ func (s *Service) checkScheduled(ctx context.Context, t Target, isAsked bool) {
 }
 
 // runCheck checks a target for at most limit, if isWanted still holds when it is this box's turn. A limit
-// of 0 means none. The check pauses when something else waits for the target.
+// of 0 means none. The check pauses when something else waits for the target. A check that nobody has
+// asked for also pauses while a box downloads files from the partner.
 func (s *Service) runCheck(ctx context.Context, id string, limit time.Duration, isWanted func(Target) bool) error {
 	return s.withTarget(ctx, id, true, func(ctx context.Context, t Target) error {
 		if !isWanted(t) {
@@ -232,7 +233,11 @@ func (r *session) checkAndRepair(ctx context.Context, limit time.Duration) error
 		defer r.job(r.t.ID, func(j *job) { j.nextCheck = time.Now().Add(diskCheckPause) })
 	}
 	h, began := r.h, time.Now()
-	mustPause := func() bool { return limit > 0 && time.Since(began) >= limit || r.job(r.t.ID).waiters > 0 }
+	mustPause := func() bool {
+		j := r.job(r.t.ID)
+		isUnasked := j.isCheckScheduled && !r.isCheckAsked(r.t, j)
+		return limit > 0 && time.Since(began) >= limit || j.waiters > 0 || isUnasked && r.isLineBusy(r.t)
+	}
 	h.CheckErrorCode, h.CheckErrorTexts = "", nil
 	for {
 		err := r.walkNewest(ctx, mustPause)

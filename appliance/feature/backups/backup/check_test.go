@@ -129,6 +129,37 @@ func TestCheck_PausesForABackupAndResumesAfterARestart(t *testing.T) {
 	})
 }
 
+func TestCheck_PausesForADownloadUnlessAKeeperHasAsked(t *testing.T) {
+	for _, isAsked := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newFakeBox(t)
+			b.raiseLevel()
+			_, target := b.addSlowPartner()
+			photo := b.write("photo", "p")
+			b.writeMany(400)
+			b.mustRun(target)
+			time.Sleep(firstCheckDelay)
+			b.runArchive()
+			b.schedule()
+			if isAsked {
+				testkit.Must(t, b.StartCheck(t.Context(), target.ID))
+			}
+			testkit.WaitUntil(t, "the check makes progress", time.Hour, time.Second, func() bool { return b.report().CheckedPercent > 0 })
+			for range 90 {
+				testkit.Must(t, b.fetch(photo, false))
+				time.Sleep(20 * time.Second)
+			}
+			if r := b.report(); r.IsCheckUnfinished == isAsked {
+				t.Fatalf("asked=%t, after half an hour of downloads: %s", isAsked, r.Description)
+			}
+			time.Sleep(time.Hour)
+			if r := b.report(); r.LastFullCheck.IsZero() {
+				t.Errorf("asked=%t, an hour after the downloads: %s", isAsked, r.Description)
+			}
+		})
+	}
+}
+
 func TestCheck_RemembersDamageFromBeforeARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newFakeBox(t)
