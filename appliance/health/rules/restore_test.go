@@ -70,6 +70,20 @@ func TestRestore_IsNeitherLostNorStored(t *testing.T) {
 	}
 }
 
+func TestRestore_BoxWithoutReplicaClaimsNoCopyAfterItsStart(t *testing.T) {
+	f := healthtest.WithOfflineBox(healthtest.HealthyFacts(2), 2)
+	f.Circle.Spaces[1].PlacementBoxes = []ident.BoxID{healthtest.BoxID(2)}
+	f.BoxStatuses[0].Shards = f.BoxStatuses[0].Shards[:1]
+	f.Restore = facts.Restore{TotalBytes: 5e9}
+	if r := rules.BuildReport(f); r.Restore != nil {
+		t.Errorf("an hour after the start, the restore hides the offline house: %q", r.SummaryText)
+	}
+	f.StartedAt = f.Now
+	if r := rules.BuildReport(f); r.Restore == nil || !r.Restore.IsCounting || r.SafetyVerdict != status.VerdictNotYetSafe {
+		t.Errorf("right after the start: %s: %q", r.SafetyVerdict, r.SummaryText)
+	}
+}
+
 func hasFaultCode(r status.Report, code status.FaultCode) bool {
 	return slices.ContainsFunc(r.Faults, func(f status.Fault) bool { return f.Code == code })
 }
