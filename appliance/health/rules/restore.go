@@ -16,7 +16,7 @@ func (c *ruleContext) awaitsBackup(sp status.Space) bool {
 	if c.Restore.BytesBySpace[sp.ID] == 0 {
 		lacksChunks := c.index.shardStatus(c.LocalBoxID, sp.ID).HasMissingChunks ||
 			slices.ContainsFunc(sp.LaggingReplicas, func(l status.LaggingReplica) bool { return l.LacksChunks })
-		return c.Restore.TotalBytes > 0 && (c.Restore.IsCounting && lacksChunks || c.isSoleHolderUnheard(sp))
+		return c.Restore.TotalBytes > 0 && (c.Restore.IsCounting && lacksChunks || isSoleHolderUnheard(sp))
 	}
 	if c.Restore.TotalBytes > 0 || len(c.Circle.Boxes) == 1 {
 		return true
@@ -25,17 +25,18 @@ func (c *ruleContext) awaitsBackup(sp status.Space) bool {
 	return isStalled && stall.allHousesReachable
 }
 
-// isSoleHolderUnheard reports whether this box has just started, and does not know yet how much of a space
-// the only house with a replica has.
-func (c *ruleContext) isSoleHolderUnheard(sp status.Space) bool {
-	return sp.SoleHolderHouse != "" && !sp.ReplicationKnown && c.Now.Sub(c.StartedAt) < startupGracePeriod
+// isSoleHolderUnheard reports whether this box does not know how much of a space the only house with a
+// replica has.
+func isSoleHolderUnheard(sp status.Space) bool {
+	return sp.SoleHolderHouse != "" && !sp.ReplicationKnown
 }
 
 // fillRestore marks the spaces of the report that await a backup, and sets [status.Report.Restore] if
 // there is one.
 func (c *ruleContext) fillRestore() {
 	var bytesLeft int64
-	isAwaited, isCounting := false, c.Restore.IsCounting
+	var unheardHouse string
+	isAwaited := false
 	for i := range c.report.Spaces {
 		sp := &c.report.Spaces[i]
 		if !c.awaitsBackup(*sp) {
@@ -45,16 +46,21 @@ func (c *ruleContext) fillRestore() {
 		sp.Description = status.DescribeSpace(c.Translator, *sp)
 		bytesLeft += c.Restore.BytesBySpace[sp.ID]
 		isAwaited = true
-		isCounting = isCounting || c.Restore.BytesBySpace[sp.ID] == 0
+		if c.Restore.BytesBySpace[sp.ID] == 0 && isSoleHolderUnheard(*sp) {
+			unheardHouse = sp.SoleHolderHouse
+		}
 	}
 	if isAwaited {
-		c.report.Restore = c.buildRestore(bytesLeft, isCounting)
+		c.report.Restore = c.buildRestore(bytesLeft, unheardHouse)
 	}
 }
 
-func (c *ruleContext) buildRestore(bytesLeft int64, isCounting bool) *status.Restore {
+func (c *ruleContext) buildRestore(bytesLeft int64, unheardHouse string) *status.Restore {
 	f := c.Restore
-	r := &status.Restore{IsRepair: f.TotalBytes == 0, IsCounting: isCounting, IsPaused: f.IsPaused, IsDiskFull: f.IsDiskFull}
+	r := &status.Restore{
+		IsRepair: f.TotalBytes == 0, IsPaused: f.IsPaused, IsDiskFull: f.IsDiskFull,
+		IsCounting: f.IsCounting || unheardHouse != "", UnheardHouse: unheardHouse,
+	}
 	if !r.IsCounting {
 		r.BytesLeft = bytesLeft
 	}

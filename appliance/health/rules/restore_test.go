@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"redhen/appliance/health/facts"
 	"redhen/appliance/health/healthtest"
@@ -70,17 +71,25 @@ func TestRestore_IsNeitherLostNorStored(t *testing.T) {
 	}
 }
 
-func TestRestore_BoxWithoutReplicaClaimsNoCopyAfterItsStart(t *testing.T) {
+func TestRestore_BoxWithoutReplicaClaimsNothingAboutAnUnheardHouse(t *testing.T) {
 	f := healthtest.WithOfflineBox(healthtest.HealthyFacts(2), 2)
 	f.Circle.Spaces[1].PlacementBoxes = []ident.BoxID{healthtest.BoxID(2)}
 	f.BoxStatuses[0].Shards = f.BoxStatuses[0].Shards[:1]
 	f.Restore = facts.Restore{TotalBytes: 5e9}
-	if r := rules.BuildReport(f); r.Restore != nil {
-		t.Errorf("an hour after the start, the restore hides the offline house: %q", r.SummaryText)
+	if r := rules.BuildReport(f); !hasFaultCode(r, status.CodeLastCopy) {
+		t.Errorf("the restore hides the offline house: %+v", r.Faults)
 	}
-	f.StartedAt = f.Now
-	if r := rules.BuildReport(f); r.Restore == nil || !r.Restore.IsCounting || r.SafetyVerdict != status.VerdictNotYetSafe {
-		t.Errorf("right after the start: %s: %q", r.SafetyVerdict, r.SummaryText)
+	const want = "Can’t check the restore at Mill Lane right now. Some files can’t be opened until that house can be reached. " +
+		"The backup may have the only copy of some, so don’t erase it."
+	for _, startedAt := range []time.Time{f.StartedAt, f.Now} {
+		f.StartedAt = startedAt
+		r := rules.BuildReport(f)
+		if r.SummaryText != want || r.SafetyVerdict != status.VerdictNotYetSafe || r.Restore == nil || !r.Restore.IsCounting {
+			t.Errorf("%v after the start: %s: %q, %+v", f.Now.Sub(startedAt), r.SafetyVerdict, r.SummaryText, r.Restore)
+		}
+		if ada, _ := r.SpaceByName("ada"); !strings.HasSuffix(ada.Description, "status currently unavailable.") {
+			t.Errorf("%v after the start: %q", f.Now.Sub(startedAt), ada.Description)
+		}
 	}
 }
 

@@ -77,6 +77,8 @@ func DescribeSpace(tr *i18n.Translator, s Space) string {
 	switch {
 	case s.Lost:
 		return tr.Translate("space.lost", "title", title)
+	case s.AwaitsBackup && !s.ReplicationKnown:
+		return tr.Translate("space.unknown", "title", title)
 	case s.AwaitsBackup:
 		return tr.Translate("restore.space", "title", title)
 	case s.SoleHolderHouse != "" && !s.ReplicationKnown:
@@ -100,6 +102,8 @@ func DescribeBackup(tr *i18n.Translator, s Space, houseCount int) string {
 	switch {
 	case s.Lost:
 		return tr.Translate("backups.lost")
+	case s.AwaitsBackup && !s.ReplicationKnown:
+		return tr.Translate("backups.unknown")
 	case s.AwaitsBackup:
 		return tr.Translate("restore.space.short")
 	case s.SoleHolderHouse != "" && !s.ReplicationKnown:

@@ -213,7 +213,7 @@ type Space struct {
 	// OtherSideHouses lists the houses that kept this space when the circle split in two. It is set
 	// only for entries of [Report.SplitOffSpaces].
 	OtherSideHouses []string `json:"-"`
-	// AwaitsBackup is set if no house has some contents, which are expected from a backup.
+	// AwaitsBackup is set if no house is known to have some contents, which are expected from a backup.
 	AwaitsBackup bool `json:"awaits_backup,omitempty"`
 	// CompleteCopies is the number of reachable boxes that have all data.
 	CompleteCopies int `json:"copies"`

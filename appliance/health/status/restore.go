@@ -15,6 +15,9 @@ type Restore struct {
 	IsRepair bool `json:"repair,omitempty"`
 	// IsCounting means that the reporting box does not know Percent and BytesLeft yet.
 	IsCounting bool `json:"counting,omitempty"`
+	// UnheardHouse names a house that has the only replica of a space, and whose progress the reporting box
+	// cannot check. IsCounting is then set too.
+	UnheardHouse string `json:"unheard_house,omitempty"`
 	// Percent is the share of the backup that is back, at most 99. It is zero for a repair.
 	Percent   int   `json:"percent"`
 	BytesLeft int64 `json:"bytes_left"`
@@ -48,6 +51,8 @@ func (r Restore) summarize(tr *i18n.Translator, subject string, isForKeeper bool
 	switch {
 	case r.IsRepair:
 		notes = append(notes, tr.Translate("restore.repair.note"))
+	case r.UnheardHouse != "":
+		notes = append(notes, tr.Translate("restore.unheard.note"))
 	case r.IsPaused:
 		notes = append(notes, tr.Translate("restore.paused.note"))
 	default:
@@ -56,7 +61,7 @@ func (r Restore) summarize(tr *i18n.Translator, subject string, isForKeeper bool
 	if r.IsPaused && !isForKeeper {
 		notes = append(notes, tr.Translate("restore.ask"))
 	}
-	text := tr.Translate(r.messageKey(), "all", subject, "percent", r.Percent)
+	text := tr.Translate(r.messageKey(), "all", subject, "percent", r.Percent, "house", r.UnheardHouse)
 	return Summary{Safety: LevelUncertain, Text: i18n.Capitalize(text), Note: strings.Join(notes, " "), Action: action}
 }
 
@@ -66,6 +71,8 @@ func (r Restore) messageKey() string {
 		return "restore.repair.paused"
 	case r.IsRepair:
 		return "restore.repair"
+	case r.UnheardHouse != "":
+		return "restore.unheard"
 	case r.IsCounting:
 		return "restore.counting"
 	case r.IsPaused:
