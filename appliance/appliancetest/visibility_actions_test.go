@@ -354,7 +354,7 @@ func (s *visibilityStory) checkAnnounced(actor string, before map[string]markerS
 }
 
 func (s *visibilityStory) toggleHidden(photo *modelItem) {
-	photo.isHidden = !photo.isHidden
+	photo.isHidden, photo.isHiddenByRewind = !photo.isHidden, false
 	s.logf("%s is hidden: %t", photo, photo.isHidden)
 	visibility := photometa.Visible
 	if photo.isHidden {
@@ -379,8 +379,8 @@ func (s *visibilityStory) restore(login string, it *modelItem) {
 }
 
 // rewind takes a personal space back in time on its page. The model does not predict where the files
-// end up. It does require that hidden photos stay hidden, and that the preview says if anybody gains
-// access.
+// end up. It does require that photos which their authors have hidden stay hidden, and that the preview
+// says if anybody gains access.
 func (s *visibilityStory) rewind(root *modelItem, to time.Time) {
 	s.logf("%s goes back to %s", root.owner, to.Format(time.TimeOnly))
 	browser := s.browserOf(root.owner)
@@ -430,9 +430,10 @@ func (s *visibilityStory) readFile(fs *space.FS, it *modelItem, info space.Info)
 		return
 	}
 	isHidden := photometa.IsHidden(info.Props)
-	if it.isHidden && !isHidden {
+	if it.isHidden && !it.isHiddenByRewind && !isHidden {
 		s.t.Errorf("the rewind shows the hidden photo %s again", it)
 	}
+	it.isHiddenByRewind = isHidden && (it.isHiddenByRewind || !it.isHidden)
 	it.isHidden = isHidden
 	file := testkit.Value(fs.Open(s.t.Context(), info.Path))
 	defer file.Close()

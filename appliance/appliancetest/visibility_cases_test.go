@@ -40,3 +40,24 @@ func TestVisibility_RewindNoticeEndsWithTheShare(t *testing.T) {
 		s.browserOf("bert").Get("/circle").WantNo(note.name)
 	})
 }
+
+func TestVisibility_RewindUndoesTheHidingOfAnEarlierRewind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startVisibilityStory(t, 1)
+		root, folder := s.addSpace("ada")
+		photo := s.upload("ada", folder, ".jpg")
+		s.act(func() { s.share(folder, "bert", rightView) })
+		s.act(func() { s.toggleHidden(photo) })
+		whileHidden := time.Now()
+		s.act(func() { s.toggleHidden(photo) })
+		whileShown := time.Now()
+		s.act(func() { s.rewind(root, whileHidden) })
+		if !photo.isHidden {
+			t.Fatal("the first rewind has not hidden the photo")
+		}
+		s.act(func() { s.rewind(root, whileShown) })
+		if photo.isHidden {
+			t.Error("the second rewind has not undone the first")
+		}
+	})
+}

@@ -23,6 +23,9 @@ const borrowedRequestCount = 15
 // the user has lost, and a file that the user wrote, because the user knows these names.
 var noticePages = regexp.MustCompile(`^/(shared(/activity)?|circle/log|v1/events|ocs/.*/(notifications|activity))?$|^mail$`)
 
+// rewindNotice matches the names in a notice about somebody else's rewind. Other pages show it too.
+var rewindNotice = regexp.MustCompile(`which undid your changes to [^<]*`)
+
 // checkEverybody has each person fetch all that they can from a random running box.
 func (s *visibilityStory) checkEverybody() {
 	for _, p := range s.people {
@@ -88,12 +91,20 @@ func reuseConnection(browser *appliancetest.Browser) (end func()) {
 // checkSecrets reports the markers among found that a person may not be shown.
 func (s *visibilityStory) checkSecrets(login string, allowed markerSet, source, body string, found []marker) {
 	for _, m := range found {
-		if allowed[m] || s.knownNames[login][m] && noticePages.MatchString(source) {
+		if allowed[m] || s.knownNames[login][m] && isOnlyInNotices(m, source, body) {
 			continue
 		}
 		at := max(strings.Index(body, string(m)), 0)
 		s.t.Errorf("%s is shown %s in %s: %q", login, s.describe(m), source, body[max(at-150, 0):min(at+60, len(body))])
 	}
+}
+
+// isOnlyInNotices reports whether a response has a marker only where it tells a user about the past.
+func isOnlyInNotices(m marker, source, body string) bool {
+	if noticePages.MatchString(source) {
+		return true
+	}
+	return rewindNotice.MatchString(body) && !slices.Contains(findMarkers(rewindNotice.ReplaceAllString(body, "")), m)
 }
 
 // rememberNames records the names that later notices may repeat to a person.

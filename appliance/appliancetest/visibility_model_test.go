@@ -62,6 +62,9 @@ type modelItem struct {
 	isHidden  bool
 	deletedBy string // empty unless the item itself was deleted
 
+	// isHiddenByRewind is set if the author last chose to show a hidden photo. Another rewind may show it.
+	isHiddenByRewind bool
+
 	addedBy     string // of a copy that somebody other than its author has put into an album
 	isWithdrawn bool   // the author has taken such a copy out
 	// mayStayWithheld is set for a copy that was withheld while a house was alone. Such a house hides
