@@ -31,7 +31,7 @@ type incompleteSnapshot struct {
 	FirstDay uint16
 	// Completed is the clock of the next complete snapshot, or nil.
 	Completed *time.Duration `json:",omitempty"`
-	IsPinned  bool           `json:",omitempty"` // see [Dir.Pin]
+	pin
 }
 
 // mayNeed reports whether the snapshot may need an object.
@@ -76,6 +76,8 @@ func (r *Reader) IncompleteHeaders(ctx context.Context) (headers [][]byte, _ err
 			headers = append(headers, header)
 		} else if ignore(err, fs.ErrNotExist) != nil && !format.IsUnreadable(err) {
 			return nil, err
+		} else {
+			r.missed.add(r.incompletePath(n))
 		}
 	}
 	return headers, ctx.Err()
@@ -160,21 +162,6 @@ func (d *Dir) scanIncomplete() error {
 		x.LastIncomplete = max(x.LastIncomplete, n)
 	}
 	return err
-}
-
-// pinIncomplete is [Dir.Pin] for the incomplete snapshots. It reports whether a pin has changed.
-func (d *Dir) pinIncomplete(digests []format.Name) (hasChanged bool) {
-	for i := range d.index.Incomplete {
-		s := &d.index.Incomplete[i]
-		isPinned := false
-		if len(digests) > 0 {
-			header, err := d.readFile(d.incompletePath(s.Number), format.MaxHeaderSize)
-			isPinned = err != nil && s.IsPinned || err == nil && slices.Contains(digests, format.HeaderDigest(header))
-		}
-		hasChanged = hasChanged || isPinned != s.IsPinned
-		s.IsPinned = isPinned
-	}
-	return hasChanged
 }
 
 // removeExpiredIncomplete removes the incomplete snapshots that any other has followed 30 days ago.

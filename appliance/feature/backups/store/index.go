@@ -127,10 +127,10 @@ type snapshot struct {
 	HasExactDays bool `json:",omitempty"`
 	IsMonthly    bool `json:",omitempty"` // the first of its month
 	IsLastOfDay  bool `json:",omitempty"` // the next commit was on a later day
-	IsPinned     bool `json:",omitempty"` // see [Dir.Pin]
 	IsSpare      bool `json:",omitempty"` // it has had its 30 days
 	IsSuspect    bool `json:",omitempty"` // its header is set aside
 	IsAdopted    bool `json:",omitempty"` // the index has lost track of its objects
+	pin
 }
 
 func dayOf(clock time.Duration) uint16 { return uint16(min(max(clock, 0), maxClock) / day) }

@@ -26,14 +26,15 @@ const (
 
 // Reader reads a backup directory, and writes nothing. It implements [format.Source].
 type Reader struct {
-	fs  vfs.FS
-	dir string
+	fs     vfs.FS
+	dir    string
+	missed missedHeaders // see [Dir.Pin]
 }
 
 // OpenReadOnly opens a backup directory, which a [Dir] may have open too. The error wraps
 // [format.ErrNoBackup] if dir is not a backup directory.
 func OpenReadOnly(dir string) (*Reader, error) {
-	r := &Reader{vfs.OS{}, dir}
+	r := &Reader{fs: vfs.OS{}, dir: dir}
 	_, err := r.headerNumbers()
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return nil, fmt.Errorf("open %s: %w", dir, format.ErrNoBackup)
@@ -84,6 +85,9 @@ func (r *Reader) Headers(ctx context.Context) (headers [][]byte, _ error) {
 	var denied []error
 	for _, n := range numbers {
 		header, err := r.readHeader(n)
+		if err != nil {
+			r.missed.add(r.headerPath(n))
+		}
 		if errors.Is(err, fs.ErrPermission) {
 			denied = append(denied, err)
 		}

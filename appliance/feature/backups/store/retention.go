@@ -1,7 +1,6 @@
 package store
 
 import (
-	"context"
 	"math"
 	"slices"
 
@@ -15,32 +14,6 @@ const (
 	// monthlyRetention is how long the first snapshot of each month stays, if there is room.
 	monthlyRetention = 366 * day
 )
-
-// Pin implements [format.Pinner]. A header that cannot be read stays pinned while any other is.
-func (d *Dir) Pin(ctx context.Context, digests []format.Name) error {
-	if len(digests) == 0 && !d.Usage().HasPins {
-		return nil // loading the index would cost an ordinary run a second scan
-	}
-	return d.exclusively(ctx, false, func() error {
-		x := d.index
-		hasChanged := d.pinIncomplete(digests)
-		for i := range x.Snapshots {
-			s := &x.Snapshots[i]
-			isPinned := false
-			if len(digests) > 0 {
-				header, err := d.readHeader(s.Number)
-				isPinned = err != nil && s.IsPinned || err == nil && slices.Contains(digests, format.HeaderDigest(header))
-			}
-			hasChanged = hasChanged || isPinned != s.IsPinned
-			s.IsPinned = isPinned
-		}
-		if !hasChanged {
-			return nil
-		}
-		d.recount()
-		return ignoreFull(d.saveIndex()) // the next commit saves it too
-	})
-}
 
 // VerifyWith makes the store test objects with isAuthentic, besides their checksums, when it reads a
 // snapshot before removing earlier ones.

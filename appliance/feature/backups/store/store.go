@@ -129,7 +129,7 @@ func Open(cfg Config) (*Dir, error) {
 	if cfg.Uptime == nil {
 		cfg.Uptime = func() time.Duration { return 0 }
 	}
-	d := &Dir{Reader: Reader{cmp.Or[vfs.FS](cfg.FS, vfs.OS{}), cfg.Dir}, cfg: cfg}
+	d := &Dir{Reader: Reader{fs: cmp.Or[vfs.FS](cfg.FS, vfs.OS{}), dir: cfg.Dir}, cfg: cfg}
 	if _, err := d.headerNumbers(); cfg.MustExist && errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("open %s: %w", d.dir, format.ErrNoBackup)
 	}
