@@ -61,3 +61,21 @@ func TestVisibility_RewindUndoesTheHidingOfAnEarlierRewind(t *testing.T) {
 		}
 	})
 }
+
+func TestVisibility_FolderRestoredInALoneHouseIsSharedWhenTheOthersReturn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startVisibilityStory(t, 1)
+		_, folder := s.addSpace("ada")
+		note := s.upload("ada", folder, ".txt")
+		s.act(func() { s.share(folder, "bert", rightView) })
+		s.act(func() { s.remove("ada", folder) })
+		s.step(s.switchOff) // a lone house lists files only for the sync apps that have had a listing
+		s.act(s.switchOff)
+		if !s.isAlone() {
+			t.Fatal("more than one house is running")
+		}
+		s.step(func() { s.restore("ada", folder) })
+		s.step(s.switchAllOn)
+		s.browserOf("bert").Get("/files/" + folder.spaceName).WantHTML(note.name)
+	})
+}

@@ -70,6 +70,9 @@ type modelItem struct {
 	// mayStayWithheld is set for a copy that was withheld while a house was alone. Such a house hides
 	// copies, but leaves it to the whole circle to show them again.
 	mayStayWithheld bool
+	// isSuspended is set while a house is alone, if the item was in the trash before that. Its shares
+	// resume only when the circle can record that it was restored.
+	isSuspended bool
 
 	isSwitchedOff bool       // "Show in Photos" is off for the folder
 	noMediaFile   *modelItem // directly in the folder
@@ -135,7 +138,7 @@ func (it *modelItem) entrance(login string, least memberRight) (top *modelItem) 
 		return it.root()
 	}
 	for _, a := range it.ancestry() {
-		if a.members[login] >= least && a.isLive() {
+		if a.members[login] >= least && a.isLive() && !a.isSuspended {
 			top = a
 		}
 	}
@@ -193,7 +196,7 @@ func (it *modelItem) deletedShareOf(login string) (top *modelItem) {
 		return nil
 	}
 	for _, a := range it.ancestry() {
-		if a.isFolder && a.members[login] >= rightView && !a.isLive() {
+		if a.isFolder && a.members[login] >= rightView && (!a.isLive() || a.isSuspended) {
 			top = a
 		}
 	}

@@ -302,6 +302,9 @@ func (s *visibilityStory) switchOff() {
 	s.logf("the house is switched off")
 	s.box.Stop()
 	s.stopped = append(s.stopped, s.box)
+	for _, it := range s.model.items {
+		it.isSuspended = s.isAlone() && !it.isLive()
+	}
 	s.box = pickAtRandom(s.choices, s.runningBoxes())
 	time.Sleep(30 * time.Second)
 }
@@ -315,6 +318,9 @@ func (s *visibilityStory) switchAllOn() {
 		b.Start()
 	}
 	s.stopped = nil
+	for _, it := range s.model.items {
+		it.isSuspended = false
+	}
 	time.Sleep(30 * time.Second)
 	s.WaitSettled()
 }
