@@ -9,9 +9,13 @@ import (
 // isPartitioned reports whether the replica has had no leader for [partitionTimeout], or cannot
 // reach a majority of the voters.
 func (r *replica) isPartitioned() bool {
+	return r.isLeaderless() || !r.Membership().IsMajority(r.reachableMembers())
+}
+
+// isLeaderless reports whether the replica has had no leader for [partitionTimeout].
+func (r *replica) isLeaderless() bool {
 	v := r.publishedRaftStatus.Load()
-	isLeaderless := v != nil && !v.leaderlessSince.IsZero() && r.core.peerTracker.HasTimedOut(v.leaderlessSince, partitionTimeout)
-	return isLeaderless || !r.Membership().IsMajority(r.reachableMembers())
+	return v != nil && !v.leaderlessSince.IsZero() && r.core.peerTracker.HasTimedOut(v.leaderlessSince, partitionTimeout)
 }
 
 // reachableMembers returns the replicas whose boxes have sent a heartbeat recently. Shortly after

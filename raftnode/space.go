@@ -162,5 +162,13 @@ func (s *Space) close() {
 // houses has been reachable for [partitionTimeout].
 func (s *Space) isReplicaPartitioned() bool {
 	rep := s.core.replicas.get(s.id)
-	return rep != nil && (rep.isPartitioned() || s.fallbackIfIsolated() != nil)
+	switch {
+	case rep == nil:
+		return false
+	case s.fallbackIfIsolated() != nil:
+		return true
+	case rep.AppliedIndex() == 0: // the replica knows no voters until its first snapshot has arrived
+		return rep.isLeaderless() || !s.reachesMostVoters()
+	}
+	return rep.isPartitioned()
 }
