@@ -60,6 +60,7 @@ func (u *upload) run(ctx context.Context) (manifest.Content, error) {
 	defer u.prePusher.stopAfterCurrentBatch()
 	s.uploads.register(u)
 	c, err := u.storeBody(ctx)
+	u.prePusher.requireRoomCheck() // if no batch has begun yet, the write sends the first chunks
 	forwarded := len(u.forwarder.forwardedChunks) > 0
 	if err == nil && forwarded && !u.bodyReadFailed {
 		err = u.finishForwardedUpload(ctx, c)

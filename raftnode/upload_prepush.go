@@ -23,6 +23,7 @@ type prePusher struct {
 	batchSize    int
 	progress     chan struct{} // signaled when a batch has ended
 	startedBytes atomic.Int64  // size of the batches that have begun
+	roomCheck    sync.Once     // see requireRoomCheck
 
 	mu             sync.Mutex   // guards the fields below
 	queue          []chunk.Hash // chunks waiting to be sent; only hashes, never data
@@ -61,14 +62,20 @@ func (p *prePusher) run(ctx context.Context) {
 		m := p.space.membership()
 		size := int64(len(hs)) * chunk.MaxSize
 		started := p.startedBytes.Add(size)
-		if started == size && p.expectedSize >= askBeforeUploadBytes {
-			p.space.peerRooms.askFirst(p.space.otherVoterBoxes(m)...)
-		}
+		p.requireRoomCheck()
 		push := p.space.largeContentPushFunc(m, hs, p.space.core.contentStore.getLocalChunk)
 		push = p.space.pushIfRoom(push, hs, size, max(0, p.expectedSize-started))
 		if _, err := p.space.pushToMajority(withSentBytesCounter(ctx, func(n int64) { p.countInto(nil, n) }), m, m.ReplicasOnBox(p.space.core.cfg.Box), false, push); err != nil {
 			p.stopAfterCurrentBatch() // stop sending early; replicateChunks sends the chunks later and reports the error if it persists
 		}
+	}
+}
+
+// requireRoomCheck makes sure that the voters are asked for their free space before they get the
+// first chunks of a large upload. Only the first call has an effect.
+func (p *prePusher) requireRoomCheck() {
+	if p.expectedSize >= askBeforeUploadBytes {
+		p.roomCheck.Do(func() { p.space.peerRooms.askFirst(p.space.otherVoterBoxes(p.space.membership())...) })
 	}
 }
 
