@@ -51,7 +51,7 @@ type Config struct {
 	// UserNetwork holds options for QEMU's user-mode network, such as hostfwd, if the caller forwards
 	// the ports. The machine then has no URL, and cannot reach the internet.
 	UserNetwork string
-	// Interactive is for a PC that a person uses. The machine uses KVM if the host offers it, and its
+	// Interactive is for a PC that a person uses. The machine uses KVM if that works on the host, and its
 	// clock follows the host's clock even on a busy host.
 	Interactive bool
 	// Pi3Boot makes the machine a Raspberry Pi 3, as far as QEMU emulates one. QEMU boots the
@@ -274,10 +274,10 @@ func (m *Machine) boardArgs() ([]string, error) {
 	if m.Board.Arch() == "arm64" {
 		return append(disk, "-accel", "tcg,thread=multi", "-M", "virt", "-cpu", "cortex-a72", "-smp", "2", "-bios", cmp.Or(m.FirmwarePath, arm64FirmwarePath)), nil
 	}
-	if m.Interactive {
-		disk = append(disk, "-accel", "kvm") // QEMU takes the first accelerator that works
-	} else {
+	if !m.Interactive {
 		disk = append(disk, QEMUClockArgs()...)
+	} else if canUseKVM() {
+		disk = append(disk, "-accel", "kvm") // QEMU takes the first accelerator that works
 	}
 	disk = append(disk, "-accel", "tcg,thread=single", "-cpu", "max", "-smp", "1", "-device", "i6300esb", "-watchdog-action", "reset")
 	if m.DirectBoot {
