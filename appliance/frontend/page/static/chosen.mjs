@@ -1,6 +1,15 @@
 // Converts what the user selects or drops into a list of upload items: files and empty folders.
 const itemOf = (file, dir) => ({ file, dir, name: file.name, size: file.size, modified: file.lastModified });
 
+// onFilesChosen calls handler whenever the user chooses files in input. A slow box shows the page
+// before its scripts arrive, so files that are already chosen count too. Their event waits until the
+// page's other modules have added their listeners.
+export const onFilesChosen = (input, handler) => {
+  input.setAttribute("autocomplete", "off"); // a browser would restore the choice after "Back" or a reload
+  input.addEventListener("change", handler);
+  if (input.files.length) queueMicrotask(() => input.dispatchEvent(new Event("change")));
+};
+
 // macOS stores a folder's icon in an empty file whose name is invalid on other systems.
 const shouldUpload = (file) => file.name !== "Icon\r";
 

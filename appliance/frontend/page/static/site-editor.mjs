@@ -1,5 +1,6 @@
 // Progressive enhancements for the site editor: formatted text, a live preview, and a copy of
 // unsaved changes in the browser. The editor also works without this script.
+import { onFilesChosen } from "./chosen.mjs";
 import { localDraft } from "./sites.mjs";
 import { addFormatting } from "./site-format.mjs";
 
@@ -11,7 +12,7 @@ else { // source text: an image is inserted below the line of the cursor
   for (const eventType of ["input", "click", "blur"]) {
     text.addEventListener(eventType, () => { at.value = text.value.slice(0, text.selectionEnd).split("\n").length; });
   }
-  picture?.addEventListener("change", () => picture.files.length && editor.requestSubmit(editor.querySelector("[value=picture]")));
+  if (picture) onFilesChosen(picture, () => picture.files.length && editor.requestSubmit(editor.querySelector("[value=picture]")));
 }
 
 // formValues returns the fields that make up the page. They include "base", with which the box

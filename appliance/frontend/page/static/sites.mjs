@@ -1,6 +1,6 @@
 // Progressive enhancements for managing sites: drag-and-drop upload, and the browser's copy of
 // unsaved text. The pages also work without this script.
-import { itemsFromFiles, itemsFromDrop } from "./chosen.mjs";
+import { itemsFromFiles, itemsFromDrop, onFilesChosen } from "./chosen.mjs";
 
 // Enter in the title field only ends the input. It must not select a starter template.
 const title = document.querySelector("form.begin [name=title]");
@@ -45,7 +45,7 @@ if (uploadForm) {
   };
   uploadForm.classList.add("simple");
   for (const input of uploadForm.querySelectorAll("input[type=file]")) {
-    input.addEventListener("change", () => { send(itemsFromFiles(input.files)); input.value = ""; });
+    onFilesChosen(input, () => { send(itemsFromFiles(input.files)); input.value = ""; });
   }
   const setDropHighlight = (on) => document.body.classList.toggle("dropping", on);
   const hasFiles = (event) => event.dataTransfer.types.includes("Files");

@@ -4,7 +4,7 @@
 // share a request (see bundle.mjs). Without JavaScript, the same form sends all files in one request.
 import * as uploadStore from "./kept.mjs";
 import { bundleLimits, bundleSmallFiles, expandBundles, encodeBundle, encodeUnsentMembers } from "./bundle.mjs";
-import { itemsFromFiles, itemsFromDrop } from "./chosen.mjs";
+import { itemsFromFiles, itemsFromDrop, onFilesChosen } from "./chosen.mjs";
 
 let filePages; // files.mjs, which only the file pages load
 if (document.querySelector("[data-files]")) import("./files.mjs").then((module) => { filePages = module; });
@@ -426,7 +426,7 @@ const setUpForm = () => {
   const input = form.querySelector("input[type=file]");
   const files = form.querySelector("button.files");
   form.classList.add("simple");
-  input.addEventListener("change", () => startSelection([...input.files], form.dataset));
+  onFilesChosen(input, () => startSelection([...input.files], form.dataset));
   const openPicker = (wantsFolder) => (event) => {
     event.preventDefault();
     input.webkitdirectory = wantsFolder;
