@@ -88,7 +88,8 @@ func (r tutorialReader) runSelfTest() string {
 	r.openSetting("This box", "Diagnostics")
 	r.choose("Start quick test")
 	r.checkQuoted("Download report")
-	if !testkit.Poll(emulatorTimeout, time.Second, func() bool { return r.hasText("The test found") }) {
+	// The result can appear a moment before the test has ended and offers its report.
+	if !testkit.Poll(emulatorTimeout, time.Second, func() bool { return r.hasText("The test found") && r.hasText("Download report") }) {
 		r.failWithPage("waits for the result of the self-test")
 	}
 	url := evalJS[string](r.phoneBrowser, `[...document.links].find(a => a.textContent.includes("Download report")).href`)
