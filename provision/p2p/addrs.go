@@ -84,6 +84,7 @@ func (h *Host) Addrs() []netip.AddrPort {
 			out = append(out, netaddr.AddrPort(m))
 		}
 	}
+	out = append(out, h.currentInterfaceAddrs()...)
 	out = append(out, h.topObservedAddrs()...)
 	h.mu.Lock()
 	out = append(out, h.mappedAddrs...)
@@ -100,6 +101,20 @@ func (h *Host) Addrs() []netip.AddrPort {
 			compareTrueFirst(slices.Contains(typed, a), slices.Contains(typed, b)), a.Compare(b))
 	})
 	return slices.Compact(out)
+}
+
+// currentInterfaceAddrs returns the addresses that the network interfaces have now, if the host
+// listens on all of them. libp2p looks them up only once a minute, and a box often gets its address
+// from the router a moment after it has started.
+func (h *Host) currentInterfaceAddrs() (out []netip.AddrPort) {
+	if ip := h.cfg.ListenIP; ip.IsValid() && !ip.IsUnspecified() {
+		return nil
+	}
+	resolved, _ := manet.ResolveUnspecifiedAddresses(h.libp2pHost.Network().ListenAddresses(), nil) // on error, libp2p's list remains
+	for _, m := range resolved {
+		out = append(out, netaddr.AddrPort(m))
+	}
+	return out
 }
 
 // addrSortKey returns the sort key of an address: 0 for public, 1 for local network and 2 for

@@ -5,9 +5,7 @@ package pcp
 import (
 	"errors"
 	"net/netip"
-	"os/exec"
 	"runtime"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -27,18 +25,6 @@ func enterNetworkNamespace(t *testing.T) {
 	}
 }
 
-// runIPCommands runs ip(8) commands and returns their output.
-func runIPCommands(t *testing.T, commands ...string) string {
-	t.Helper()
-	cmd := exec.Command("ip", "-batch", "-")
-	cmd.Stdin = strings.NewReader(strings.Join(commands, "\n") + "\n")
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("ip %q: %v: %s", commands, err, out)
-	}
-	return string(out)
-}
-
 // TestRouteTo_UsesRoutingTable checks that RouteTo finds the router in the routing table, and that
 // Map sends requests from the source address of that route. This must also work if the router has
 // only a link-local address, as every IPv6 router does.
@@ -53,9 +39,9 @@ func TestRouteTo_UsesRoutingTable(t *testing.T) {
 			if _, err := RouteTo(remote); err == nil {
 				t.Fatal("a router is found without a network")
 			}
-			runIPCommands(t, "link set lo up", "link add lan index 11 type veth peer name eth0", "link set lan up", "link set eth0 up",
+			testtier.RunIP(t, "link set lo up", "link add lan index 11 type veth peer name eth0", "link set lan up", "link set eth0 up",
 				"addr add "+c.box+c.net+" dev eth0", "route add default via "+c.router+" dev eth0", "addr add "+c.router+c.net+" dev lan")
-			runIPCommands(t, "route add "+c.box+" dev lan") // the router's return route
+			testtier.RunIP(t, "route add "+c.box+" dev lan") // the router's return route
 			route, err := RouteTo(remote)
 			if err != nil {
 				t.Fatal(err)
