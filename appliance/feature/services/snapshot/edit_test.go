@@ -152,6 +152,7 @@ func TestEdit_StoresNothingThatDoesNotFit(t *testing.T) {
 func FuzzFiles_AlwaysRestore(f *testing.F) {
 	f.Add("0a/b\n2a/l\n0a/l\n1c\n5a/b\n0/a//./d")
 	f.Add("5.\n2x\n0x/y\n0../z\n5x\n0x/y")
+	f.Add("2link\n0link/dir/file")
 	f.Fuzz(func(t *testing.T, lines string) {
 		store := newStore()
 		e := newTestEdit(t, store)

@@ -140,16 +140,20 @@ func (f *Files) describe(h *tar.Header) (name string, e newEntry, err error) {
 	return name, e, nil
 }
 
+// addParents creates the missing directories above a path. It begins with the outermost, so that a
+// refused path leaves no directory without a parent.
 func (f *Files) addParents(name string) error {
-	for parent, _ := splitPath(name); f.entries[parent].kind != unix.S_IFDIR; parent, _ = splitPath(parent) {
-		if f.entries[parent].kind != 0 {
-			return ErrInvalidPath
-		}
-		if err := f.insert(parent, impliedDir()); err != nil {
-			return err
-		}
+	parent, _ := splitPath(name)
+	if f.IsDir(parent) {
+		return nil
 	}
-	return nil
+	if f.entries[parent].kind != 0 {
+		return ErrInvalidPath
+	}
+	if err := f.addParents(parent); err != nil {
+		return err
+	}
+	return f.insert(parent, impliedDir())
 }
 
 func (f *Files) insert(name string, e newEntry) error {
