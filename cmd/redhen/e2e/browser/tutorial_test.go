@@ -164,7 +164,8 @@ func TestTutorial_TakesScreenshots(t *testing.T) {
 	anna.saveScreenshot("tutorial-pictures")
 	anna.admit(ben)
 	ben.waitForText("File status")
-	anna.pollPageForText(anna.base, "Stored in 2 houses")
+	anna.logIn(oak, "anna", annaPassword) // Ben's box learns a moment after Anna's that its copy is complete
+	anna.pollPageForText(ben.base, "Stored in 2 houses")
 	mill.destroy(t)
 	ben.findAnnasPhoto()
 	ben.waitForPhoto()
