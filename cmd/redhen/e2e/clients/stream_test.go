@@ -13,15 +13,16 @@ import (
 	"time"
 
 	"redhen/provision/testtier"
+	"redhen/provision/testtier/testkit"
 )
 
 // streamSizeMiB is the size in MiB of the file that is streamed. Pass -args -mib 4096 for a 4 GiB
 // file.
 var streamSizeMiB = flag.Int64("mib", 512, "MiB of the file that is streamed through a box")
 
-// maxStreamingMemory is the limit for the peak resident memory of a box while a file of any size
-// passes through it.
-const maxStreamingMemory = 128 << 20
+// maxStreamingMemory is the limit for the peak memory of a box while a file of any size passes
+// through it. See [testCircle.peakMemory] for what counts.
+const maxStreamingMemory = 80 << 20
 
 // TestStreaming_LargeFileAcrossBoxes uploads one large file to one box and downloads it from
 // another.
@@ -58,19 +59,18 @@ func runStreamingScenario(t testing.TB) {
 	}
 }
 
-var peakRSSPattern = regexp.MustCompile(`VmHWM:\s+(\d+) kB`)
+var memoryPattern = regexp.MustCompile(`(?s)VmHWM:\s+(\d+) kB.*RssFile:\s+(\d+) kB`)
 
-// peakMemory returns the peak resident memory of box i so far, in bytes.
+// peakMemory returns the peak resident memory of box i so far, in bytes, without mapped files. Those
+// are mostly the program's code. The kernel decides how much of it to map, and can drop it at any time.
 func (c *testCircle) peakMemory(i int) int64 {
 	c.t.Helper()
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.boxes[i].PID()))
-	m := peakRSSPattern.FindSubmatch(b)
+	m := memoryPattern.FindSubmatch(b)
 	if err != nil || m == nil {
 		c.t.Fatalf("this machine does not tell how much memory a process had: %v", err)
 	}
-	kb, err := strconv.ParseInt(string(m[1]), 10, 64)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	return kb << 10
+	peakKiB := testkit.Value(strconv.ParseInt(string(m[1]), 10, 64))
+	mappedKiB := testkit.Value(strconv.ParseInt(string(m[2]), 10, 64))
+	return (peakKiB - mappedKiB) << 10
 }
