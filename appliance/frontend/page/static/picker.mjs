@@ -20,7 +20,8 @@ const restore = (isRevisit) => {
   const saved = takeSessionValue(storageName);
   const comesFromPicker = document.referrer && new URL(document.referrer).pathname === location.pathname;
   picks = new Set(isRevisit || comesFromPicker ? saved : []);
-  for (const box of checkboxes) if (box.checked && !saved) picks.add(box.value); // ticked before this script ran
+  // A tick on a new page was set before this script ran. On a revisit, the browser may have restored an old one.
+  for (const box of checkboxes) if (box.checked && !(isRevisit && saved)) picks.add(box.value);
   render();
 };
 

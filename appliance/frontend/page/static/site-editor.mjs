@@ -7,10 +7,15 @@ import { addFormatting } from "./site-format.mjs";
 const editor = document.querySelector("form.editor");
 const { text, picture, at } = editor.elements;
 const formatting = document.getElementById("formatting");
-if (formatting) addFormatting(editor, formatting.content);
-else { // source text: an image is inserted below the line of the cursor
-  for (const eventType of ["input", "click", "blur"]) {
-    text.addEventListener(eventType, () => { at.value = text.value.slice(0, text.selectionEnd).split("\n").length; });
+
+// A slow box shows the plain fields before this script arrives. If the user has begun with them, they
+// stay, because the formatted text would not contain those changes.
+const plainFields = [...editor.querySelectorAll(".unformatted :is(input, textarea)")];
+const hasBegun = picture?.files.length || plainFields.some((field) => field.value !== field.defaultValue);
+if (formatting && !hasBegun) addFormatting(editor, formatting.content);
+else {
+  for (const eventType of ["input", "click", "blur"]) { // in source text, an image is inserted below the line of the cursor
+    text?.addEventListener(eventType, () => { at.value = text.value.slice(0, text.selectionEnd).split("\n").length; });
   }
   if (picture) onFilesChosen(picture, () => picture.files.length && editor.requestSubmit(editor.querySelector("[value=picture]")));
 }

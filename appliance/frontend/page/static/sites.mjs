@@ -27,7 +27,7 @@ if (uploadForm) {
     if (unreadableItem) return;
     const body = new FormData();
     for (const field of uploadForm.querySelectorAll("input[type=hidden]")) body.append(field.name, field.value);
-    body.append("title", title?.value ?? "");
+    body.append("title", uploadForm.elements.title?.value || title?.value || ""); // the plain field shows until this script arrives
     for (const item of items) if (item.file) body.append("files", item.file, [...item.dir, item.name].join("/"));
     const request = new XMLHttpRequest();
     request.upload.onprogress = ({ loaded, total }) => {

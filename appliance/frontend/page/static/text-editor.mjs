@@ -7,7 +7,8 @@ const draftKey = `redhen-text ${form.dataset.draft}`;
 // A draft includes the version from which it started, so that saving it overwrites no later change.
 const fields = [...form.querySelectorAll("input, textarea")];
 const currentDraft = () => JSON.stringify(fields.map((field) => field.value));
-const savedDraft = problem.childElementCount ? null : currentDraft();
+// The user may have typed before this script arrived, so the saved text is the one that the box sent.
+const savedDraft = problem.childElementCount ? null : JSON.stringify(fields.map((field) => field.defaultValue));
 let isLeaving = false;
 let isSaving = false;
 const hasChanges = () => !isLeaving && currentDraft() !== savedDraft;
@@ -22,7 +23,7 @@ const storeDraft = () => {
 const restoreDraft = () => {
   try {
     const values = JSON.parse(sessionStorage.getItem(draftKey));
-    if (values?.length !== fields.length || hasChanges()) return;
+    if (values?.length !== fields.length || savedDraft === null) return;
     fields.forEach((field, i) => { field.value = values[i]; });
     document.getElementById("draft-restored").hidden = !hasChanges();
   } catch { /* the storage is blocked */ }

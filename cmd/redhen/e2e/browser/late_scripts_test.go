@@ -19,28 +19,52 @@ import (
 	"redhen/provision/testtier/testkit"
 )
 
-// openBeforeScripts opens a page of the box through a proxy that holds back its upload scripts, as a
-// slow box does. It waits for the file field at selector, and returns a function that lets the
-// scripts through. The browser sends its cookies to the proxy too, because only the port differs.
-func (p *phoneBrowser) openBeforeScripts(box *testBox, path, selector string) (sendScripts func()) {
-	p.t.Helper()
-	released := make(chan struct{})
+// slowScripts is a proxy that can hold back the scripts of a box's pages, as a slow box does. The
+// browser sends its cookies to the proxy too, because only the port differs.
+type slowScripts struct {
+	browser *phoneBrowser
+	url     string
+	held    sync.RWMutex
+	// release lets the scripts of the page that was last opened through.
+	release func()
+}
+
+func newSlowScripts(p *phoneBrowser, box *testBox) *slowScripts {
+	s := &slowScripts{browser: p, release: func() {}}
 	forward := httputil.NewSingleHostReverseProxy(testkit.Value(url.Parse(box.URL())))
-	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasSuffix(r.URL.Path, "/chosen.mjs") {
-			<-released
+	forward.ModifyResponse = func(response *http.Response) error {
+		if strings.HasSuffix(response.Request.URL.Path, ".mjs") {
+			s.held.RLock()
+			defer s.held.RUnlock()
+			response.Header.Set("Cache-Control", "no-store") // the next page must wait too
 		}
-		forward.ServeHTTP(w, r)
-	}))
-	sendScripts = sync.OnceFunc(func() { close(released) })
+		return nil
+	}
+	proxy := httptest.NewServer(forward)
+	s.url = proxy.URL
 	p.t.Cleanup(func() {
-		sendScripts()
+		s.release()
 		proxy.CloseClientConnections()
 		proxy.Close()
 	})
-	evalJS[bool](p, fmt.Sprintf("location.href = %q, true", proxy.URL+path)) // navigate would wait for the scripts
-	p.waitForJSValue(fmt.Sprintf("document.querySelector(%q) && location.origin", selector), proxy.URL)
-	return sendScripts
+	return s
+}
+
+// open opens a page without its scripts, and waits for the element at selector.
+func (s *slowScripts) open(path, selector string) {
+	p := s.browser
+	p.t.Helper()
+	s.held.Lock()
+	s.release = sync.OnceFunc(s.held.Unlock)
+	evalJS[bool](p, fmt.Sprintf("window.isOldPage = true, location.href = %q, true", s.url+path)) // navigate would wait for the scripts
+	p.waitForJSValue(fmt.Sprintf("!window.isOldPage && document.querySelector(%q) && document.readyState", selector), "interactive")
+}
+
+// releaseAndWait lets the scripts through, and waits until they have run.
+func (s *slowScripts) releaseAndWait() {
+	s.browser.t.Helper()
+	s.release()
+	s.browser.waitForJSValue("document.readyState", "complete")
 }
 
 // TestUpload_StartsForFilesChosenBeforeScriptsArrive chooses files in the plain field that a page
@@ -50,12 +74,13 @@ func TestUpload_StartsForFilesChosenBeforeScriptsArrive(t *testing.T) {
 	box := newTestBox(t, t.TempDir(), "mill")
 	p := newPhoneBrowser(t, "Anna", "")
 	p.createCircle(box)
+	scripts := newSlowScripts(p, box)
 	page := filepath.Join(t.TempDir(), "index.html")
 	testkit.Must(t, os.WriteFile(page, []byte("<h1>Choir</h1>"), 0o600))
 
-	sendScripts := p.openBeforeScripts(box, "/files", uploadField)
+	scripts.open("/files", uploadField)
 	p.uploadFiles([]string{page})
-	sendScripts()
+	scripts.release()
 	p.waitForText("“index.html” uploaded.")
 
 	// The browser must not bring back the choice, which would upload the file again.
@@ -65,16 +90,91 @@ func TestUpload_StartsForFilesChosenBeforeScriptsArrive(t *testing.T) {
 		t.Errorf("%d files are chosen after going back", n)
 	}
 
-	sendScripts = p.openBeforeScripts(box, "/sites/new", siteField)
+	scripts.open("/sites/new", siteField)
+	p.runActions("type a title", chromedp.SendKeys("#f-called", "Tenors"))
 	p.runActions("choose a page", chromedp.SetUploadFiles(siteField, []string{page}, chromedp.NodeReady))
-	sendScripts()
+	scripts.release()
 	p.waitForText("Published by Anna Brown")
+	p.waitForPath("/site/tenors")
 
 	uploadLink, _ := p.createUploadLink(box)
 	p.clearCookies()
-	sendScripts = p.openBeforeScripts(box, uploadLink, uploadField)
+	scripts.open(uploadLink, uploadField)
 	p.fillFields("guest", "Aunt May")
 	p.uploadFiles(writeDistinctPhotos(t, 2))
-	sendScripts()
+	scripts.release()
 	p.waitForText("Anna Brown received 2 photos from you")
+}
+
+func TestSiteEditor_KeepsWhatWasEnteredBeforeScriptsArrive(t *testing.T) {
+	const editor, pictureField = siteAdminPath + "/edit?file=index.md", ".add-picture [name=picture]"
+	p, box := newGridOwner(t)
+	p.navigate(box.URL() + "/sites/new")
+	p.runActions("type the name", chromedp.SendKeys("#f-title", siteTitle))
+	p.tap("Single page")
+	p.tap("Create website")
+	p.waitForText("Website created.")
+	scripts := newSlowScripts(p, box)
+
+	scripts.open(editor, "#f-body")
+	p.fillFields("body", "Six for two coins.")
+	scripts.releaseAndWait()
+	p.tap("Save")
+	p.waitForText("There are unpublished changes.")
+
+	scripts.open(editor, "#f-body")
+	scripts.releaseAndWait()
+	p.waitForJSValue(`document.querySelector(".formatted").textContent.trim()`, "Six for two coins.")
+
+	for i, photo := range writeDistinctPhotos(t, 2) {
+		scripts.open(editor+[]string{"", "&source"}[i], pictureField)
+		p.runActions("choose a picture", chromedp.SetUploadFiles(pictureField, []string{photo}, chromedp.NodeReady))
+		scripts.release()
+		p.waitForText("@sites.picture.done")
+	}
+	p.waitForJSValue(`document.querySelector("[name=text]").value.split("![").length - 1`, "2")
+}
+
+func TestTextEditor_GuardsTextTypedBeforeScriptsArrive(t *testing.T) {
+	const asksBeforeClosing = `!dispatchEvent(new Event("beforeunload", { cancelable: true }))`
+	p, box := newGridOwner(t)
+	p.navigate(box.URL() + "/files")
+	p.uploadFiles([]string{writeTextFile(t, "List.txt", "\r\neggs\r\n")})
+	p.waitForText("“List.txt” uploaded.")
+	scripts := newSlowScripts(p, box)
+
+	scripts.open("/edit/anna/List.txt", "#f-text")
+	scripts.releaseAndWait()
+	if evalJS[bool](p, asksBeforeClosing) {
+		t.Fatal("closing the tab asks although nothing was typed")
+	}
+
+	scripts.open("/edit/anna/List.txt", "#f-text")
+	p.fillFields("text", "milk")
+	scripts.releaseAndWait()
+	if !evalJS[bool](p, asksBeforeClosing) {
+		t.Error("closing the tab does not ask")
+	}
+}
+
+func TestAlbumPicker_KeepsTicksSetBeforeScriptsArrive(t *testing.T) {
+	p, box := newGridOwner(t)
+	p.navigate(box.URL() + "/photos")
+	p.uploadPhotos(writeDistinctPhotos(t, 2))
+	p.navigate(box.URL() + "/albums")
+	p.tap("New album")
+	p.fillFields("title", "Summer")
+	p.tap("Create")
+	p.tap("Add photos")
+	p.waitForText("@album.mine.text")
+	picker := evalJS[string](p, "location.pathname")
+	scripts := newSlowScripts(p, box)
+
+	// The search shows the same photos, on a second page that takes over the ticks of the first.
+	for i, query := range []string{"", "?q=jpg"} {
+		scripts.open(picker+query, ".ticks input")
+		evalJS[bool](p, fmt.Sprintf(`document.querySelectorAll(".ticks input")[%d].click(), true`, i))
+		scripts.releaseAndWait()
+		p.waitForText(fmt.Sprintf("%d selected", i+1))
+	}
 }
