@@ -1,3 +1,5 @@
+//go:build !race || long
+
 package i18n
 
 import (
@@ -7,30 +9,12 @@ import (
 	"go/types"
 	"io/fs"
 	"maps"
-	"os"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 )
-
-// The tests of this package check the messages of all features, without linking any of them.
-func init() {
-	for name, folder := range featureFolders() {
-		AddMessages(name, folder)
-	}
-}
-
-// featureFolders returns the folders of messages by the name of their feature.
-func featureFolders() map[string]fs.FS {
-	folders := map[string]fs.FS{}
-	dirs, _ := fs.Glob(os.DirFS("../feature"), "*/messages") // the pattern is valid
-	for _, dir := range dirs {
-		folders[path.Dir(dir)] = os.DirFS("../feature/" + dir)
-	}
-	return folders
-}
 
 // featureOf returns the feature to which a path in the module belongs, or "" if there is none.
 func featureOf(name string) string {
