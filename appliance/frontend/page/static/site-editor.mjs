@@ -14,6 +14,10 @@ const plainFields = [...editor.querySelectorAll(".unformatted :is(input, textare
 const hasBegun = picture?.files.length || plainFields.some((field) => field.value !== field.defaultValue);
 if (formatting && !hasBegun) addFormatting(editor, formatting.content);
 else {
+  if (formatting) { // the box converts the changes when the user asks for the formatted text
+    const modeButton = editor.querySelector(".mode");
+    Object.assign(modeButton, { value: "fields", textContent: modeButton.dataset.fieldsLabel });
+  }
   for (const eventType of ["input", "click", "blur"]) { // in source text, an image is inserted below the line of the cursor
     text?.addEventListener(eventType, () => { at.value = text.value.slice(0, text.selectionEnd).split("\n").length; });
   }

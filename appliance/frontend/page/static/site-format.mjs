@@ -96,11 +96,20 @@ export function addFormatting(editor, template) {
     dialog.querySelector("[name=discard]").hidden = !target;
     dialog.showModal();
   };
+  // A closing dialog returns the focus to the text, but Chrome then puts the cursor at its start.
+  const returnToCursor = () => document.activeElement === area && restoreCursor();
+  const closeDialog = (dialog) => {
+    dialog.close();
+    returnToCursor();
+  };
   for (const dialog of [linkDialog, pictureDialog]) {
     const { cancel, discard } = dialog.querySelector("form").elements;
-    cancel.addEventListener("click", () => dialog.close());
+    cancel.addEventListener("click", () => closeDialog(dialog));
+    dialog.addEventListener("cancel", (event) => { // the Escape key; a file field sends this event too
+      if (event.target === dialog) closeDialog(dialog);
+    });
     discard.addEventListener("click", () => {
-      dialog.close();
+      closeDialog(dialog);
       target.replaceWith(...target.childNodes);
       notifyChange();
     });
@@ -115,7 +124,7 @@ export function addFormatting(editor, template) {
   };
   linkForm.addEventListener("submit", (event) => {
     event.preventDefault(); // otherwise redhen.mjs would wait for a response
-    linkDialog.close();
+    closeDialog(linkDialog);
     const [link, typed] = [target ?? create("a"), address.value.trim()];
     link.dataset.to = parseAddress(typed, link.dataset.to ?? "");
     if (!target || label.value !== label.defaultValue) link.textContent = label.value.trim() || typed;
@@ -167,9 +176,12 @@ export function addFormatting(editor, template) {
     return figure.appendChild(create("img"));
   };
   const placeImage = ({ to, src }) => {
-    pictureDialog.close();
+    closeDialog(pictureDialog);
     const image = Object.assign(target ?? newImage(), { src, alt: pictureDialog.dataset.alt, title: "" });
     image.dataset.to = to;
+    cursor = new Range(); // the next picture or text follows this one
+    cursor.setStartAfter(image);
+    returnToCursor();
     image.scrollIntoView({ block: "center" });
     applyCaption(image);
   };
@@ -220,7 +232,7 @@ export function addFormatting(editor, template) {
   pictureForm.addEventListener("submit", (event) => {
     event.preventDefault();
     if (!target) return;
-    pictureDialog.close();
+    closeDialog(pictureDialog);
     applyCaption(target);
   });
 

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -24,7 +25,9 @@ import (
 type slowScripts struct {
 	browser *phoneBrowser
 	url     string
-	held    sync.RWMutex
+	// Scripts wait until the channel in gate is closed. The one in nextGate replaces it only when the
+	// next page is requested, because waiting scripts of the old page could take all connections.
+	gate, nextGate atomic.Value
 	// release lets the scripts of the page that was last opened through.
 	release func()
 }
@@ -33,9 +36,11 @@ func newSlowScripts(p *phoneBrowser, box *testBox) *slowScripts {
 	s := &slowScripts{browser: p, release: func() {}}
 	forward := httputil.NewSingleHostReverseProxy(testkit.Value(url.Parse(box.URL())))
 	forward.ModifyResponse = func(response *http.Response) error {
+		if response.Request.Header.Get("Sec-Fetch-Mode") == "navigate" {
+			s.gate.Store(s.nextGate.Load())
+		}
 		if strings.HasSuffix(response.Request.URL.Path, ".mjs") {
-			s.held.RLock()
-			defer s.held.RUnlock()
+			<-s.gate.Load().(chan struct{})
 			response.Header.Set("Cache-Control", "no-store") // the next page must wait too
 		}
 		return nil
@@ -54,8 +59,9 @@ func newSlowScripts(p *phoneBrowser, box *testBox) *slowScripts {
 func (s *slowScripts) open(path, selector string) {
 	p := s.browser
 	p.t.Helper()
-	s.held.Lock()
-	s.release = sync.OnceFunc(s.held.Unlock)
+	gate := make(chan struct{})
+	s.nextGate.Store(gate)
+	s.release = sync.OnceFunc(func() { close(gate) })
 	evalJS[bool](p, fmt.Sprintf("window.isOldPage = true, location.href = %q, true", s.url+path)) // navigate would wait for the scripts
 	p.waitForJSValue(fmt.Sprintf("!window.isOldPage && document.querySelector(%q) && document.readyState", selector), "interactive")
 }
@@ -108,23 +114,16 @@ func TestUpload_StartsForFilesChosenBeforeScriptsArrive(t *testing.T) {
 
 func TestSiteEditor_KeepsWhatWasEnteredBeforeScriptsArrive(t *testing.T) {
 	const editor, pictureField = siteAdminPath + "/edit?file=index.md", ".add-picture [name=picture]"
-	p, box := newGridOwner(t)
-	p.navigate(box.URL() + "/sites/new")
-	p.runActions("type the name", chromedp.SendKeys("#f-title", siteTitle))
-	p.tap("Single page")
-	p.tap("Create website")
-	p.waitForText("Website created.")
+	p, box := newSiteOwner(t)
 	scripts := newSlowScripts(p, box)
 
 	scripts.open(editor, "#f-body")
 	p.fillFields("body", "Six for two coins.")
 	scripts.releaseAndWait()
+	p.tap("Use the simple editor")
+	p.waitForJSValue(`document.querySelector(".formatted").textContent.trim()`, "Six for two coins.")
 	p.tap("Save")
 	p.waitForText("There are unpublished changes.")
-
-	scripts.open(editor, "#f-body")
-	scripts.releaseAndWait()
-	p.waitForJSValue(`document.querySelector(".formatted").textContent.trim()`, "Six for two coins.")
 
 	for i, photo := range writeDistinctPhotos(t, 2) {
 		scripts.open(editor+[]string{"", "&source"}[i], pictureField)

@@ -1,0 +1,50 @@
+//go:build night
+
+package browser
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+)
+
+// newSiteOwner is like newGridOwner, and also creates the website at siteAdminPath from a template.
+func newSiteOwner(t *testing.T) (*phoneBrowser, *testBox) {
+	p, box := newGridOwner(t)
+	p.navigate(box.URL() + "/sites/new")
+	p.runActions("type the name", chromedp.SendKeys("#f-title", siteTitle))
+	p.tap("Single page")
+	p.tap("Create website")
+	p.waitForText("Website created.")
+	return p, box
+}
+
+func TestSiteEditor_ContinuesAtCursorAfterDialog(t *testing.T) {
+	const content = `[...document.querySelectorAll(".formatted > *")].map((p) => p.querySelector("img")?.title ?? p.textContent).filter(Boolean)`
+	p, box := newSiteOwner(t)
+	p.navigate(box.URL() + siteAdminPath + "/edit?file=index.md")
+	p.replacePageText("Hello")
+	openPictureDialog := func(caption string) {
+		p.runActions("open the dialog and type a caption",
+			chromedp.Click("[data-format=picture]", chromedp.NodeVisible),
+			chromedp.Click("#f-caption", chromedp.NodeVisible),
+			chromedp.KeyEvent(caption))
+	}
+
+	openPictureDialog("unused")
+	p.runActions("cancel and type", chromedp.Click("#picture-dialog [name=cancel]", chromedp.NodeVisible), chromedp.KeyEvent(" all"))
+	openPictureDialog("unused")
+	p.runActions("press Escape and type", chromedp.KeyEvent(kb.Escape), chromedp.KeyEvent(" hens"))
+	want := "Hello all hens"
+	p.waitForJSValue(content, want)
+
+	for i, photo := range writeDistinctPhotos(t, 3) {
+		caption := fmt.Sprint("picture ", i)
+		openPictureDialog(caption)
+		p.runActions("choose a picture", chromedp.SetUploadFiles("#picture-dialog [name=picture]", []string{photo}, chromedp.NodeReady))
+		want += "," + caption
+		p.waitForJSValue(content, want)
+	}
+}
