@@ -17,6 +17,7 @@ else {
   if (formatting) { // the box converts the changes when the user asks for the formatted text
     const modeButton = editor.querySelector(".mode");
     Object.assign(modeButton, { value: "fields", textContent: modeButton.dataset.fieldsLabel });
+    editor.querySelector(".unformatted").before(modeButton);
   }
   for (const eventType of ["input", "click", "blur"]) { // in source text, an image is inserted below the line of the cursor
     text?.addEventListener(eventType, () => { at.value = text.value.slice(0, text.selectionEnd).split("\n").length; });

@@ -126,8 +126,10 @@ export function addFormatting(editor, template) {
     event.preventDefault(); // otherwise redhen.mjs would wait for a response
     closeDialog(linkDialog);
     const [link, typed] = [target ?? create("a"), address.value.trim()];
-    link.dataset.to = parseAddress(typed, link.dataset.to ?? "");
+    const previous = link.dataset.to ?? "";
+    link.dataset.to = parseAddress(typed, previous);
     if (!target || label.value !== label.defaultValue) link.textContent = label.value.trim() || typed;
+    else if (link.dataset.to !== previous && parseAddress(label.value, previous) === previous) link.textContent = typed; // it showed the old address
     if (!target) {
       restoreCursor();
       const [, before, after] = cursor.toString().match(/^(\s*)[^]*?(\s*)$/);
@@ -171,16 +173,20 @@ export function addFormatting(editor, template) {
     const sample = [...area.querySelectorAll("img")].find((image) => /(^|\/)picture(-\d)?\.svg$/.test(image.dataset.to));
     if (sample && !isOnEmptyLine) return sample;
     const [figure, after] = [create("p"), create("p")];
+    const isBlank = (element) => !element.textContent.trim() && !element.querySelector("img");
     after.append(rest.extractContents());
-    (block ?? area.lastChild).after(figure, after.textContent.trim() || after.querySelector("img") ? after : new DocumentFragment());
+    if (isBlank(after)) after.innerHTML = "<br>";
+    const before = block ?? area.lastElementChild;
+    before.after(figure, after);
+    if (before.matches("p") && isBlank(before)) before.remove();
+    cursor = new Range(); // the next picture or text follows this one
+    cursor.setStart(after, 0);
     return figure.appendChild(create("img"));
   };
   const placeImage = ({ to, src }) => {
     closeDialog(pictureDialog);
     const image = Object.assign(target ?? newImage(), { src, alt: pictureDialog.dataset.alt, title: "" });
     image.dataset.to = to;
-    cursor = new Range(); // the next picture or text follows this one
-    cursor.setStartAfter(image);
     returnToCursor();
     image.scrollIntoView({ block: "center" });
     applyCaption(image);

@@ -47,4 +47,27 @@ func TestSiteEditor_ContinuesAtCursorAfterDialog(t *testing.T) {
 		want += "," + caption
 		p.waitForJSValue(content, want)
 	}
+	p.runActions("type below the pictures", chromedp.KeyEvent("Bye"))
+	p.waitForJSValue(content, want+",Bye")
+
+	p.tap("Edit as Markdown")
+	p.waitForJSValue(`document.querySelector("[name=text]").value.split("\n\n").slice(-5).map((line) => line.match(/"(.*)"/)?.[1] ?? line.trim())`, want+",Bye")
+}
+
+func TestSiteEditor_UpdatesLinkThatShowsItsAddress(t *testing.T) {
+	const link = `(a => a.textContent + " " + a.dataset.to)(document.querySelector(".formatted a"))`
+	p, box := newSiteOwner(t)
+	p.navigate(box.URL() + siteAdminPath + "/edit?file=index.md")
+	p.replacePageText("See ")
+	submitLink := func(opener, field, text string) {
+		p.runActions("open the dialog", chromedp.Click(opener, chromedp.NodeVisible))
+		p.fillFields(field, text+"\r")
+	}
+
+	submitLink("[data-format=link]", "address", "example.org")
+	submitLink(".formatted a", "address", "example.com/walks")
+	p.waitForJSValue(link, "example.com/walks https://example.com/walks")
+	submitLink(".formatted a", "label", "Walks")
+	submitLink(".formatted a", "address", "example.net")
+	p.waitForJSValue(link, "Walks https://example.net")
 }
