@@ -54,6 +54,28 @@ func TestSiteEditor_ContinuesAtCursorAfterDialog(t *testing.T) {
 	p.waitForJSValue(`document.querySelector("[name=text]").value.split("\n\n").slice(-5).map((line) => line.match(/"(.*)"/)?.[1] ?? line.trim())`, want+",Bye")
 }
 
+func TestSiteEditor_ReplacesIllustrationUnlessLineIsEmpty(t *testing.T) {
+	const images = `[...document.querySelectorAll(".formatted img")].map((image) => image.dataset.to.endsWith(".svg") ? "illustration" : "photo")`
+	p, box := newSiteOwner(t)
+	p.navigate(box.URL() + siteAdminPath + "/edit?file=index.md")
+	photos := writeDistinctPhotos(t, 2)
+	addPicture := func(photo string) {
+		p.runActions("add a picture",
+			chromedp.Click("[data-format=picture]", chromedp.NodeVisible),
+			chromedp.SetUploadFiles("#picture-dialog [name=picture]", []string{photo}, chromedp.NodeReady))
+	}
+
+	evalJS[bool](p, `(area => (area.focus(), getSelection().collapse(area.lastElementChild, 0), true))(document.querySelector(".formatted"))`)
+	addPicture(photos[0])
+	p.waitForJSValue(images, "illustration,photo")
+
+	p.runActions("type below the picture", chromedp.KeyEvent("Hello"))
+	addPicture(photos[1])
+	p.waitForJSValue(images, "photo,photo")
+	p.runActions("continue typing", chromedp.KeyEvent(" hens"))
+	p.waitForJSValue(`document.querySelector(".formatted").textContent.trim()`, "Hello hens")
+}
+
 func TestSiteEditor_UpdatesLinkThatShowsItsAddress(t *testing.T) {
 	const link = `(a => a.textContent + " " + a.dataset.to)(document.querySelector(".formatted a"))`
 	p, box := newSiteOwner(t)
