@@ -67,6 +67,9 @@ func (m *parsedManual) otherLanguages(address string) (pages []*page) {
 // does not, because the web pages link to the language of the user's account, which may differ from
 // the browser's, and because readers must be able to switch to English.
 func (m *parsedManual) redirectTarget(r *http.Request, address string) *page {
+	if present := presentPath(address); present != address {
+		return m.pages[present]
+	}
 	if index := m.pages[address+"/"]; index != nil {
 		return index
 	}

@@ -26,6 +26,9 @@ type page struct {
 	Body     template.HTML // everything after the title
 	Sections []*section    // the first one starts at the title
 
+	// MovedAway lists the sections that old links expect here, but that are on another page now.
+	MovedAway []oldAnchor
+
 	chapters    []chapter // the second-level headings, with the links to other pages below each
 	linkTargets []string  // URL paths, with fragments, of all links and images within the manual
 }
@@ -70,6 +73,7 @@ func parsePage(name string, e *edition, original *page) (*page, error) {
 	if original != nil && !p.IsIndex() {
 		p.addOriginalAnchors(doc, original)
 	}
+	p.addOldAnchors(doc)
 	doc.RemoveChild(doc, title)
 	var html bytes.Buffer
 	if err := markdown.Renderer().Render(&html, source, doc); err != nil {
@@ -111,11 +115,32 @@ func (p *page) addOriginalAnchors(doc ast.Node, original *page) {
 		id := original.Sections[position].ID
 		position++
 		if !slices.ContainsFunc(p.Sections, func(s *section) bool { return s.ID == id }) {
-			anchor := ast.NewString([]byte(`<span id="` + id + `"></span>`))
-			anchor.SetCode(true) // goldmark writes such a string without escaping it
-			n.InsertBefore(n, n.FirstChild(), anchor)
+			addAnchor(n, id)
 		}
 	}
+}
+
+// addOldAnchors gives each heading the IDs that its section had in earlier releases, and records the
+// sections that have moved to another page.
+func (p *page) addOldAnchors(doc ast.Node) {
+	for _, old := range oldAnchorsAt(p.URLPath) {
+		if old.path != p.URLPath {
+			p.MovedAway = append(p.MovedAway, old)
+			continue
+		}
+		for n := doc.FirstChild(); n != nil; n = n.NextSibling() {
+			if id, ok := n.AttributeString("id"); ok && string(id.([]byte)) == old.sectionID {
+				addAnchor(n, old.ID)
+			}
+		}
+	}
+}
+
+// addAnchor makes a heading the target of a further fragment.
+func addAnchor(heading ast.Node, id string) {
+	anchor := ast.NewString([]byte(`<span id="` + id + `"></span>`))
+	anchor.SetCode(true) // goldmark writes such a string without escaping it
+	heading.InsertBefore(heading, heading.FirstChild(), anchor)
 }
 
 // headingID returns the fragment for a heading. It follows GitHub's rule, so that links work both in

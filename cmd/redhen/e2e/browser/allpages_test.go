@@ -94,7 +94,7 @@ func (p *phoneBrowser) checkAllKeeperPages(at *testBox) {
 	p.visitAndCheckPage(base, "gone", "/circle/gone?box=Oak%20Street", "Report Oak Street as lost?")
 	p.visitAndCheckPage(base, "manual", "/help/", "Set up a box")
 	p.visitAndCheckPage(base, "manual-guide", "/help/guide/start", "Check your phone's uploads")
-	p.visitAndCheckPage(base, "manual-runbook", "/help/operator/lost-house", "If nobody does anything")
+	p.visitAndCheckPage(base, "manual-runbook", "/help/operator/lost-box", "Wait for the copies")
 	p.createAndRevokeGift(base)
 	p.checkBackupPages(base)
 	p.visitAndCheckPage(base, "drill", "/circle/drill", "goes offline for a minute")
