@@ -245,8 +245,8 @@ macos: ## Cross-compile the program for macOS, and the tests that can differ the
 	$(call FOR_MACOS,list) -export $(MACOS_PKGS) github.com/gokrazy/tools/cmd/gok >/dev/null # "make card" runs gok
 	pkgs=$$($(SELECT) macos $(MACOS_PKGS)); $(call FOR_MACOS,list) -test -export $$pkgs >/dev/null
 
-mutants: ## Try all mutants, or one with MUTANT='its name', and print what catches each
-	$(SIMULATE) $(NIGHT) -v -parallel 2 -run '^TestMutants$$' ./raftnode -mutant '$(MUTANT)' | grep -av '^ *\(===\|--- PASS\)'
+mutants: ## Try all mutants, or some with MUTANT='one name|another', and print what catches each
+	$(SIMULATE) $(NIGHT) -v -parallel 2 -run '^TestMutants$$' ./raftnode -mutant "$(MUTANT)" | grep -av '^ *\(===\|--- PASS\)'
 
 # A test that is skipped, or whose name is wrong, would otherwise count as passed.
 story: TEST_TIMES := $(abspath $(OUT))/story.times

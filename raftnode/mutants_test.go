@@ -263,7 +263,7 @@ var mutants = []mutant{
 	{name: "garbage collection ignores catalogs", failingTest: "TestRandomGarbage", mutation: skipStatement},
 }
 
-var mutantFlag = flag.String("mutant", "", "the name of the only mutant that TestMutants tries")
+var mutantFlag = flag.String("mutant", "", "the names of the only mutants that TestMutants tries, separated by |")
 
 // TestMutantsFit checks that every mutant can still be injected into the source.
 func TestMutantsFit(t *testing.T) {
@@ -320,7 +320,7 @@ func TestMutants(t *testing.T) {
 	}
 	tried := 0
 	for _, m := range mutants {
-		if *mutantFlag != "" && *mutantFlag != m.name {
+		if *mutantFlag != "" && !slices.Contains(strings.Split(*mutantFlag, "|"), m.name) {
 			continue
 		}
 		tried++
