@@ -213,20 +213,36 @@ func (s *Space) ListTrash(ctx context.Context, from string, limit int) ([]catalo
 	return r.Trash, err
 }
 
-// TrashedContent returns the content of a file in the trash. It reads only the local replica, and
-// returns false if this box has none or the file is unknown.
+// TrashedContent returns the content of a file in the trash. It reads only the local replica and this
+// box's pending writes, and returns false if this box has no replica or the file is unknown.
 func (s *Space) TrashedContent(node catalog.NodeID) (c manifest.Content, ok bool) {
 	rep := s.localReplica()
 	if rep == nil {
 		return c, false
 	}
-	err := rep.StateStore.View(func(r kv.Reader) error {
-		if versions := (catalog.View{Reader: r}).Versions(node); len(versions) > 0 {
+	err := s.withView(rep, func(v catalog.View) error {
+		if versions := v.Versions(node); len(versions) > 0 {
 			c, ok = versions[0].Content, true
 		}
 		return nil
 	})
 	return c, ok && err == nil
+}
+
+// TrashedFolderContents is like TrashedContent for a folder. It returns the fingerprints of all
+// versions of all files below the folder.
+func (s *Space) TrashedFolderContents(node catalog.NodeID) (contents []manifest.Fingerprint, ok bool) {
+	rep := s.localReplica()
+	if rep == nil {
+		return nil, false
+	}
+	err := s.withView(rep, func(v catalog.View) error {
+		for c := range v.ContentsUnder(node) {
+			contents = append(contents, c.Fingerprint())
+		}
+		return nil
+	})
+	return contents, err == nil
 }
 
 // Locks returns the active locks.

@@ -187,6 +187,32 @@ func TestDevices_DeletedPhotoDoesNotReturn(t *testing.T) {
 	})
 }
 
+// A house that is alone keeps its uploads and deletions in its outbox, where the stored state lacks them.
+func TestDevices_DeletedPhotoDoesNotReturnWhileTheHouseIsAlone(t *testing.T) {
+	testtier.LongOnly(t)
+	appliancetest.WithWebCircle(t, testFeatures, []string{"ada", "bert", "cleo"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, box := v.T, boxes[0]
+		phone, robin := appliancetest.ConnectPhone(t, box, "Pixel"), box.LoggedInBrowser("robin")
+		v.WaitSettled()
+		boxes[1].Stop()
+		boxes[2].Stop()
+		time.Sleep(30 * time.Second)
+		files, err := box.OpenUserSpace(t.Context(), "robin")
+		must(t, err)
+		phone.Upload("Camera/single.jpg", 0, 0)
+		phone.Upload("Trip/folder.jpg", 1, 0)
+		for _, p := range []string{"/Camera/single.jpg", "/Trip"} {
+			_, err := files.Remove(t.Context(), p, space.WriteOptions{})
+			must(t, err)
+		}
+		for i, name := range []string{"Camera/single.jpg", "Camera/folder.jpg", "Camera/fresh.jpg"} {
+			phone.Upload(name, i, 0)
+		}
+		time.Sleep(3 * time.Second)
+		robin.Get("/devices/deleted").WantText("single.jpg", "folder.jpg").WantNo("fresh.jpg")
+	})
+}
+
 func TestDevices_ConnectingAgainProposesToKeepWaiting(t *testing.T) {
 	testtier.LongOnly(t)
 	appliancetest.WithWebCircle(t, testFeatures, []string{"ada"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {

@@ -191,8 +191,8 @@ func (s *trashScan) listNew(ctx context.Context, sp Space) (items []catalog.Tras
 	return items, nil
 }
 
-// deletedContents returns the contents of the deleted photos and videos among items. It returns as
-// nodes the folders, and the photos if this box has no replica. A rejected upload, and what a
+// deletedContents returns the contents of the deleted photos and videos among items. If this box
+// has no replica, it returns their nodes instead. A rejected upload, and what a
 // rewind has removed, are in the trash too, but nobody has deleted them.
 func deletedContents(sp Space, items []catalog.TrashEntry) (contents []manifest.Fingerprint, nodes []catalog.NodeID) {
 	for _, item := range slices.Backward(items) {
@@ -200,13 +200,22 @@ func deletedContents(sp Space, items []catalog.TrashEntry) (contents []manifest.
 		if item.RejectedStatus != 0 || item.IsRewound || !e.IsDir && !photometa.IsPhotoOrVideo(e.Name) {
 			continue
 		}
-		if c, ok := sp.TrashedContent(e.Node); ok && !e.IsDir {
-			contents = append(contents, c.Fingerprint())
+		if found, ok := localContents(sp, e); ok {
+			contents = append(contents, found...)
 		} else {
 			nodes = append(nodes, e.Node)
 		}
 	}
 	return contents, nodes
+}
+
+// localContents returns the contents of a deleted file or folder, or false if this box has no replica.
+func localContents(sp Space, e catalog.Entry) ([]manifest.Fingerprint, bool) {
+	if e.IsDir {
+		return sp.TrashedFolderContents(e.Node)
+	}
+	c, ok := sp.TrashedContent(e.Node)
+	return []manifest.Fingerprint{c.Fingerprint()}, ok
 }
 
 func (t *Tracker) saveDeleted(ctx context.Context, id ident.AccountID, hashes []contentHash) error {

@@ -57,6 +57,7 @@ type Space interface {
 	LastDismissedBacklog() int64
 	ListTrash(ctx context.Context, from string, limit int) ([]catalog.TrashEntry, error)
 	TrashedContent(catalog.NodeID) (manifest.Content, bool)
+	TrashedFolderContents(catalog.NodeID) ([]manifest.Fingerprint, bool)
 	EstimatePurge(context.Context, []catalog.NodeID) ([]manifest.Fingerprint, int64, error)
 	RewoundFiles(context.Context) ([]catalog.RewoundFile, error)
 }

@@ -18,7 +18,7 @@ type emptyVault struct{ Vault }
 
 func (emptyVault) Get(string) ([]byte, error) { return nil, fs.ErrNotExist }
 
-// slowSpace has a photo and a folder in its trash. Its catalog is too large to read the folder in time.
+// slowSpace has a photo and a folder in its trash. Only another box can read the folder, and too slowly.
 type slowSpace struct{ Space }
 
 var deletedPhoto = manifest.Content{Size: 3, Inline: []byte("hen")}
@@ -28,6 +28,10 @@ func (slowSpace) ListTrash(context.Context, string, int) ([]catalog.TrashEntry, 
 }
 
 func (slowSpace) TrashedContent(catalog.NodeID) (manifest.Content, bool) { return deletedPhoto, true }
+
+func (slowSpace) TrashedFolderContents(catalog.NodeID) ([]manifest.Fingerprint, bool) {
+	return nil, false
+}
 
 func (slowSpace) EstimatePurge(ctx context.Context, _ []catalog.NodeID) ([]manifest.Fingerprint, int64, error) {
 	<-ctx.Done()
