@@ -34,6 +34,7 @@ func TestTutorial_WorksWithVirtualMachines(t *testing.T) {
 	sh.skip("make card")        // for a Raspberry Pi; TestUpdate_FromSecondMakeCard runs it
 	sh.skip("out/redhen login anna@mill-lane.local")
 	sh.mustRun("make card BOARD=")
+	t.Cleanup(sh.showConsolesAfterFailure)
 
 	sh.addImagerFiles("mill-lane")
 	millURL, cutMillsPower := sh.startHouse("make vm HOUSE=1")
@@ -157,6 +158,18 @@ func newTutorialShell(t *testing.T) tutorialShell {
 		sh.env = append(sh.env, name+"="+strings.TrimSpace(string(value)))
 	}
 	return sh
+}
+
+// showConsolesAfterFailure logs the last output of each virtual machine if the test has failed.
+func (sh tutorialShell) showConsolesAfterFailure() {
+	if !sh.t.Failed() {
+		return
+	}
+	const shownBytes = 8 << 10
+	for _, name := range testkit.Value(filepath.Glob(filepath.Join(sh.source, "out/vm/house*/*.log"))) {
+		output := testkit.Value(os.ReadFile(name))
+		sh.t.Logf("%s ends:\n%s", name, output[max(0, len(output)-shownBytes):])
+	}
 }
 
 // skip records that the test leaves out the command that begins with prefix.
