@@ -9,6 +9,7 @@ require (
 	github.com/BurntSushi/toml v1.6.0 // parses the settings file on an SD card
 	github.com/anishathalye/porcupine v1.3.1 // checks histories for linearizability in tests
 	github.com/beevik/ntp v0.3.0 // asks a time server in the self-test; the version that gokrazy's ntp uses
+	github.com/blevesearch/snowballstem v0.9.0 // stems English and German words for the manual's search; unchanged since 2020, but it is generated from Snowball's fixed algorithms, has no dependencies, and Bleve uses it
 	github.com/caddyserver/certmagic v0.25.6 // obtains and renews TLS certificates with ACME, on any surviving box
 	github.com/chromedp/cdproto v0.159.0 // Chrome DevTools Protocol types for chromedp
 	github.com/chromedp/chromedp v0.23.0 // drives a real browser in tests of the web interface

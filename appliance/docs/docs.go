@@ -43,6 +43,7 @@ var loadManual = sync.OnceValues(func() (*parsedManual, error) {
 			return nil, err
 		}
 	}
+	m.prepareSearch()
 	return m, nil
 })
 

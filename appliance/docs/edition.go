@@ -14,6 +14,8 @@ type edition struct {
 	*i18n.Translator
 	// IndexPath is the URL path of the edition's index. Its other pages are below that path.
 	IndexPath string
+
+	loadIndex func() *editionIndex // returns the search index
 }
 
 // findEditions returns the English edition, followed by one for each language that has a folder.

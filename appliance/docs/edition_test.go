@@ -60,7 +60,7 @@ func TestServe_FramesAndSearchesEachEditionInItsLanguage(t *testing.T) {
 			`class="result"><a href="/help/de/guide/start#`, `lang="en"><a href="/help/operator/apps#`, `<small lang="de">(englisch)`,
 		}, []string{`href="/help/guide/start#`}},
 		{"/help/?q=Nextcloud", 200, []string{`href="/help/guide/start#`}, []string{`href="/help/de/guide/start#`, "(in English)"}},
-		{"/help/de/?q=%3Cb%3Exqz", 200, []string{"Kein Abschnitt", "&lt;b&gt;xqz"}, []string{"<b>"}},
+		{"/help/de/?q=%3Cxqz%3E", 200, []string{"nichts gefunden", "&lt;xqz&gt;"}, []string{"<xqz>"}},
 	} {
 		w := get("GET", c.target)
 		if w.Code != c.code {

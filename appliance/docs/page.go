@@ -31,6 +31,7 @@ type page struct {
 
 	chapters    []chapter // the second-level headings, with the links to other pages below each
 	linkTargets []string  // URL paths, with fragments, of all links and images within the manual
+	links       []link    // the links within the manual, with their fragments
 }
 
 // section is a heading with the text that follows it, up to the next heading.
@@ -187,12 +188,21 @@ func (p *page) rewriteLinks(doc ast.Node, source []byte, name string) {
 				continue
 			}
 			target, inManual := resolve(n.Destination)
-			if n.Destination = []byte(target); !inManual {
+			n.Destination = []byte(target)
+			if inManual {
+				p.addLink(link{plainText(n, source), target})
+			} else {
 				replaceWithFileName(n, plainText(n, source), target)
-			} else if last := len(p.chapters) - 1; last >= 0 && !strings.Contains(target, "#") {
-				p.chapters[last].Links = append(p.chapters[last].Links, link{plainText(n, source), target})
 			}
 		}
+	}
+}
+
+// addLink records a link within the manual. A link to a whole page also belongs to the last chapter.
+func (p *page) addLink(l link) {
+	p.links = append(p.links, l)
+	if last := len(p.chapters) - 1; last >= 0 && !strings.Contains(l.URLPath, "#") {
+		p.chapters[last].Links = append(p.chapters[last].Links, l)
 	}
 }
 
