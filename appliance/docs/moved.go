@@ -73,6 +73,12 @@ var movedSections = map[string]string{
 	"operator/two-houses#let-a-lost-box-rejoin":                                 "operator/lost-box#if-the-old-box-turns-up-again",
 	"operator/two-houses#take-over":                                             "operator/lost-box#take-over-when-too-few-houses-are-left",
 	"operator/two-houses#what-works-while-you-wait":                             "operator/offline#what-works-while-you-wait",
+	"reference/backups#restores":                                                "reference/backups#details-of-restores",
+	"reference/faults#public-name":                                              "reference/faults#web-address",
+	"reference/faults#restored-or-forgetful-disks":                              "reference/faults#disks-that-have-lost-recent-data",
+	"reference/limits#sites":                                                    "reference/limits#websites",
+	"reference/settings#how-a-box-reads-its-card":                               "reference/settings#how-a-box-reads-its-sd-card",
+	"THREAT-MODEL#a-hosted-site":                                                "THREAT-MODEL#a-hosted-website",
 }
 
 // oldAnchor is a fragment with which links to an earlier release's manual arrive at a page.
