@@ -19,6 +19,15 @@ var movedPages = map[string]string{
 // movedSections is like movedPages, for sections. It lists those that have another heading now, or
 // did not move together with their page.
 var movedSections = map[string]string{
+	"guide/calendar#add-an-event":                                               "guide/calendar#add-change-or-delete-an-event",
+	"guide/calendar#change-or-delete-an-event":                                  "guide/calendar#add-change-or-delete-an-event",
+	"guide/photos#add-a-caption-or-correct-the-date":                            "guide/photos#rotate-a-photo-or-edit-its-caption-date-or-place",
+	"guide/photos#add-a-place":                                                  "guide/photos#rotate-a-photo-or-edit-its-caption-date-or-place",
+	"guide/photos#play-a-slideshow":                                             "guide/photos#find-and-edit-photos",
+	"guide/photos#rotate-a-photo-or-mark-a-favourite":                           "guide/photos#rotate-a-photo-or-edit-its-caption-date-or-place",
+	"guide/photos#select-several-photos":                                        "guide/photos#select-download-or-delete-photos",
+	"guide/photos#zoom-to-months-and-years":                                     "guide/photos#find-and-edit-photos",
+	"guide/recovery#after-a-fire-a-lost-phone-or-a-forgotten-password":          "guide/recovery#broken-box-fire-lost-phone-or-forgotten-password",
 	"operator/apps#albums-and-share-links":                                      "operator/apps#when-links-stop-working",
 	"operator/apps#files-and-webdav":                                            "operator/apps#connect-a-network-drive",
 	"operator/apps#files-apps-and-websites":                                     "operator/apps#apps-sync-and-webdav",
