@@ -1,10 +1,12 @@
 package raftnodetest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"strings"
 	"time"
 
 	"redhen/provision/ident"
@@ -35,7 +37,26 @@ func AddGeneratedFilesToState(statePath string, files int) error {
 // AddNamedFilesToState is like [AddGeneratedFilesToState] with the names that nameOf returns. The
 // files of a folder must be consecutive. It returns the version of each file.
 func AddNamedFilesToState(statePath string, files int, nameOf func(n int) (folder, name string)) ([]catalog.WriteID, error) {
-	f := &fileGenerator{nowMillis: time.Now().UnixMilli(), nameOf: nameOf}
+	return AddFilesToState(statePath, files, func(n int) GeneratedFile {
+		folder, name := nameOf(n)
+		return GeneratedFile{Folder: folder, Name: name}
+	})
+}
+
+// GeneratedFile describes a file for [AddFilesToState].
+type GeneratedFile struct {
+	// Folder is a path without a leading slash. Missing folders are created.
+	Folder, Name string
+	// Content must be small enough to be stored inline. If it is nil, the file gets its content as
+	// [AddGeneratedFilesToState] describes.
+	Content []byte
+	// AddedAt is the time of the write and the modification time. Zero means now.
+	AddedAt time.Time
+}
+
+// AddFilesToState is like [AddNamedFilesToState] with the files that fileOf returns.
+func AddFilesToState(statePath string, files int, fileOf func(n int) GeneratedFile) ([]catalog.WriteID, error) {
+	f := &fileGenerator{nowMillis: time.Now().UnixMilli(), fileOf: fileOf}
 	err := f.fillState(statePath, files, f.createFiles)
 	return f.versions, err
 }
@@ -110,7 +131,7 @@ type fileGenerator struct {
 	writeSeq         uint64
 	currentDir       catalog.NodeID
 	currentDirName   string
-	nameOf           func(n int) (folder, name string)
+	fileOf           func(n int) GeneratedFile
 	versions         []catalog.WriteID
 }
 
@@ -128,27 +149,51 @@ func (f *fileGenerator) collectReusableContents(r kv.Reader) error {
 // createFiles creates files until their total number reaches upTo.
 func (f *fileGenerator) createFiles(tx kv.Writer, index uint64, upTo int) (err error) {
 	for ; f.fileCount < upTo && err == nil; f.fileCount++ {
-		folder, name := f.nameOf(f.fileCount)
-		if folder != f.currentDirName {
-			f.currentDirName = folder
-			if f.currentDir, err = f.applyOp(tx, index, catalog.Op{Kind: catalog.Mkdir, Name: folder}); err != nil {
-				return err
-			}
+		file := f.fileOf(f.fileCount)
+		if err := f.enterFolder(tx, index, file.Folder); err != nil {
+			return err
 		}
-		content := manifest.Content{Size: int64(len(name)), Inline: []byte(name)}
-		if len(f.reusableContents) > 0 {
-			content = f.reusableContents[f.fileCount%len(f.reusableContents)]
+		op := catalog.Op{Kind: catalog.Put, Dir: f.currentDir, Name: file.Name, Content: f.contentOf(file)}
+		if !file.AddedAt.IsZero() {
+			op.ModTime = file.AddedAt.UnixMilli()
 		}
-		_, err = f.applyOp(tx, index, catalog.Op{Kind: catalog.Put, Dir: f.currentDir, Name: name, Content: &content})
+		_, err = f.applyOp(tx, index, op)
 	}
 	return err
+}
+
+// enterFolder makes a folder the current one, and creates it if necessary.
+func (f *fileGenerator) enterFolder(tx kv.Writer, index uint64, folder string) (err error) {
+	if folder == f.currentDirName {
+		return nil
+	}
+	f.currentDirName = folder
+	f.currentDir = catalog.NodeID{}
+	for name := range strings.SplitSeq(folder, "/") {
+		f.currentDir, err = f.applyOp(tx, index, catalog.Op{Kind: catalog.Mkdir, Dir: f.currentDir, Name: name})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *fileGenerator) contentOf(file GeneratedFile) *manifest.Content {
+	if file.Content != nil {
+		return &manifest.Content{Size: int64(len(file.Content)), Inline: file.Content}
+	}
+	if len(f.reusableContents) > 0 {
+		content := f.reusableContents[f.fileCount%len(f.reusableContents)]
+		return &content
+	}
+	return &manifest.Content{Size: int64(len(file.Name)), Inline: []byte(file.Name)}
 }
 
 func (f *fileGenerator) applyOp(tx kv.Writer, index uint64, op catalog.Op) (catalog.NodeID, error) {
 	const box = ident.BoxID("12D3KooWQYhTNQdmr3ArTeUHRYzFg94BKyTkoWBDWez9kSCVe2Xo")
 	f.writeSeq++
-	op.ModTime = f.nowMillis
-	w := catalog.Write{ID: catalog.WriteID{Box: box, Incarnation: 1 << 63, Seq: f.writeSeq}, DedupFloor: f.writeSeq, Time: f.nowMillis, Op: op}
+	op.ModTime = cmp.Or(op.ModTime, f.nowMillis)
+	w := catalog.Write{ID: catalog.WriteID{Box: box, Incarnation: 1 << 63, Seq: f.writeSeq}, DedupFloor: f.writeSeq, Time: op.ModTime, Op: op}
 	out, err := catalog.Apply(tx, index, w.ForLevel(2), nil)
 	if err == nil && out.Status.IsRejected() {
 		err = fmt.Errorf("%q: %v", op.Name, out.Status)

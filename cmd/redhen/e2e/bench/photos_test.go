@@ -22,6 +22,7 @@ import (
 	"redhen/appliance/media/photometa"
 	"redhen/appliance/media/phototest"
 	"redhen/provision/statedir"
+	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -151,11 +152,16 @@ func (b *testBox) fillPhotoLibrary(t *testing.T, count int) {
 		return takenAt(n).Format("Photos 2006-01"), takenAt(n).Format("IMG_20060102_150405.jpg")
 	})
 	must(t, err)
+	b.fillThumbnailStore(t, state, versions, takenAt)
+}
+
+// fillThumbnailStore gives each of the file versions in a space's state a thumbnail, a date and a place.
+func (b *testBox) fillThumbnailStore(t *testing.T, state string, versions []catalog.WriteID, takenAt func(n int) time.Time) {
 	shard, _, _ := strings.Cut(filepath.Base(state), "-")
 	store := thumbstore.Open(thumbstore.Config{Path: filepath.Join(b.StateDir, statedir.ThumbnailsDir, shard)})
 	defer store.Close()
 	for n, version := range versions {
-		key, spot := thumbstore.KeyForVersion(version), n*10_000/count
+		key, spot := thumbstore.KeyForVersion(version), n*10_000/len(versions)
 		e := thumbstore.Entry{ContentHash: uint64(key), TakenUnix: takenAt(n).Unix(), Width: 4032, Height: 3024, ParserVersion: thumbstore.CurrentParserVersion, Keywords: thumbstore.NoKeywords}
 		e.Details.Position = thumbstore.NewPosition(photometa.Location{Latitude: 48.4 + float64(spot/100)/100, Longitude: 1.9 + float64(spot%100)/100})
 		must(t, store.Put(key, e, []byte("thumbnail")))
