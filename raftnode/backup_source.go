@@ -49,7 +49,7 @@ func (sr *spaceRegistry) viewStateCopy(ctx context.Context, transfer *stateTrans
 	defer state.Close()
 	return state.ViewWithPosition(func(r kv.Reader, index, term uint64) error {
 		layer := kv.NewLayer(r)
-		if _, err := applyToLayer(layer, index, pending); err != nil {
+		if _, err := applyToLayer(layer, nil, index, pending); err != nil {
 			return err
 		}
 		confstate.CopyPosition{Index: index, Term: term, PendingWrites: uint64(len(pending))}.Write(layer)

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"redhen/provision/ident"
+	"redhen/provision/lru"
 	"redhen/provision/statedir"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
@@ -44,6 +45,8 @@ type nodeCore struct {
 	replicaDir       *replicadir.Folder
 	recoverer        recovery.Recoverer
 	peerTracker      *peer.Tracker
+	changeLog        catalog.ChangeLog
+	findCaches       *lru.Cache[findKey, *catalog.FindCache]
 	rpc              peer.RPC
 	chunkSync        *chunksync.Syncer
 	watermarkTracker *watermark.Tracker
@@ -116,9 +119,10 @@ func newNodeCore(cfg Config) (b *nodeCore, err error) {
 	b.healthTracker = &healthTracker{
 		log: b.log, shardErrors: map[ident.ShardID]error{}, repairCountsByShard: map[ident.ShardID]repairCounts{}, highestBranchPositions: map[ident.ShardID]entry.Position{},
 	}
+	b.findCaches = lru.New[findKey, *catalog.FindCache](maxCachedFindRows)
 	b.replicaDir = &replicadir.Folder{
 		Dir: filepath.Join(cfg.Dir, statedir.ShardsDir), RaftLog: cfg.RaftLog, Box: cfg.Box, CircleInfo: b.circleReader, Logger: cfg.Logger, Now: cfg.Now,
-		Applier: entry.Applier{CircleStateMachine: &b.circleFSM, HouseOf: b.peerTracker.HouseOf},
+		Applier: entry.Applier{ChangeLog: &b.changeLog, CircleStateMachine: &b.circleFSM, HouseOf: b.peerTracker.HouseOf},
 	}
 	b.archive = &archiveReader{
 		peerTracker:   b.peerTracker,

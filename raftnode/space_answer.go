@@ -197,7 +197,7 @@ func (s *Space) withPeerReadView(rep *replica, from ident.BoxID, q readRequest, 
 	}
 	return s.withReadView(rep, func(v readView) error {
 		layer := kv.NewLayer(v.Reader)
-		if _, err := applyToLayer(layer, v.statePos.Index+uint64(len(v.writes())), theirs); err != nil {
+		if _, err := applyToLayer(layer, &s.core.changeLog, v.statePos.Index+uint64(len(v.writes())), theirs); err != nil {
 			return err
 		}
 		v.Reader = layer

@@ -87,7 +87,7 @@ func (o *writeLayer) applyTo(v *readView, ws []catalog.Write) error {
 	}
 	if more := ws[len(o.writes):]; len(more) > 0 {
 		layer := o.layer.WithBase(r)
-		unresolved, err := applyToLayer(layer, o.base.appliedIndex+uint64(len(o.writes)), more)
+		unresolved, err := applyToLayer(layer, v.rep.Applier.ChangeLog, o.base.appliedIndex+uint64(len(o.writes)), more)
 		if err != nil {
 			*o = writeLayer{}
 			return err
@@ -174,7 +174,7 @@ func (r *replica) pendingLayersWith(outboxWrites []catalog.Write) pendingLayers 
 func viewWithWrites(rep *replica, ws []catalog.Write, fn func(catalog.View) error) error {
 	return rep.StateStore.ViewWithIndex(func(r kv.Reader, applied uint64) error {
 		layer := kv.NewLayer(r)
-		if _, err := applyToLayer(layer, applied, ws); err != nil {
+		if _, err := applyToLayer(layer, nil, applied, ws); err != nil {
 			return err
 		}
 		return fn(catalog.View{Reader: layer})
@@ -183,13 +183,13 @@ func viewWithWrites(rep *replica, ws []catalog.Write, fn func(catalog.View) erro
 
 // applyToLayer applies the writes ws to a layer, as if they followed the given log index. After a
 // restart, a write may depend on one that comes later in ws, and is then retried after that one.
-// unresolved is the number of writes whose dependencies were not found.
-func applyToLayer(layer *kv.Layer, index uint64, ws []catalog.Write) (unresolved int, err error) {
+// unresolved is the number of writes whose dependencies were not found. log may be nil.
+func applyToLayer(layer *kv.Layer, log *catalog.ChangeLog, index uint64, ws []catalog.Write) (unresolved int, err error) {
 	for progress := true; progress && len(ws) > 0; {
 		var again []catalog.Write
 		for _, w := range ws {
 			index++
-			out, err := catalog.Apply(layer, index, w, nil)
+			out, err := log.Apply(layer, index, w, nil)
 			if err != nil {
 				return 0, err
 			}

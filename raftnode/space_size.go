@@ -15,6 +15,8 @@ const maxCachedDirSizes = 1 << 16
 // maintain these totals, because a directory created at format level 1 has none, so its total would
 // wrongly start at zero.
 type dirSizeCache struct {
+	changeLog *catalog.ChangeLog // nil unless the sizes count all files
+
 	mu    sync.Mutex
 	byDir map[catalog.NodeID]dirSize
 }
@@ -25,7 +27,7 @@ type dirSize struct {
 }
 
 // Size returns the size in bytes of a file, or of all files below a directory. It lists only the
-// directories whose digests have changed since this box last summed them.
+// directories that have changed since this box last summed them, by an amount that it does not know.
 func (s *Space) Size(ctx context.Context, path string) (int64, error) {
 	return sizeAt(ctx, s, &s.dirSizeCache, path)
 }
@@ -75,7 +77,14 @@ func (c *dirSizeCache) get(dir catalog.Entry) (int64, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	known, ok := c.byDir[dir.Node]
-	return known.bytes, ok && known.digest == dir.SubtreeDigest
+	if !ok || known.digest == dir.SubtreeDigest {
+		return known.bytes, ok
+	}
+	growth, ok := c.changeLog.SizeChange(dir.Node, known.digest, dir.SubtreeDigest)
+	if ok {
+		c.byDir[dir.Node] = dirSize{dir.SubtreeDigest, known.bytes + growth}
+	}
+	return known.bytes + growth, ok
 }
 
 func (c *dirSizeCache) put(dir catalog.Entry, bytes int64) {

@@ -46,7 +46,7 @@ func (ss *spaceRegistry) Space(id ident.ShardID) *Space {
 	if s == nil {
 		s = &Space{
 			core: ss.core, loop: ss.loop, proposer: ss.proposer, eventLog: ss.eventLog, reclaimer: ss.reclaimer, uploads: &ss.uploads,
-			id: id, changeCh: make(chan struct{}),
+			id: id, changeCh: make(chan struct{}), dirSizeCache: dirSizeCache{changeLog: &ss.core.changeLog},
 		}
 		s.chunkBatchPusher = ss.core.chunkSync.NewBatchPusher(s.getChunk, s.core.spawn)
 		s.chunkBatchPusher.OnDiskFull = func(box ident.BoxID) { s.peerRooms.askFirst(box) }

@@ -29,6 +29,11 @@ func (s *Space) queryOrSearch(v catalog.View, q readRequest, now catalog.Clock) 
 	if q.Scope != nil {
 		return queryFolder(v, q, now)
 	}
+	if q.Kind == readKindFind {
+		if r, ok := s.findInCache(v, q); ok {
+			return r, nil
+		}
+	}
 	if q.Kind != readKindSearch {
 		return queryCatalog(v, q, now)
 	}

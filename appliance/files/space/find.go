@@ -10,7 +10,8 @@ import (
 )
 
 // Find iterates over the entries below a directory that match a query, newest first. Every thousand
-// results cost one scan of all names below the directory. The iteration stops at the first error.
+// results cost one scan of all names below the directory, unless a [catalog.FindCache] has them. The
+// iteration stops at the first error.
 func (f *FS) Find(ctx context.Context, dir string, q catalog.FileQuery) iter.Seq2[Info, error] {
 	return func(yield func(Info, error) bool) {
 		dir, err := Clean(dir)

@@ -33,9 +33,24 @@ func (q FileQuery) NextPage(e Entry) FileQuery {
 }
 
 func (q FileQuery) matches(e Entry) bool {
-	_, has := e.DeadProps[q.RequiredProp]
-	bounded := q.ModifiedBefore != 0 || q.AfterNode != RootNodeID
-	if q.RequiredProp != "" && !has || e.ModTime < q.ModifiedFrom || bounded && compareNewestFirst(e, Entry{ModTime: q.ModifiedBefore, Node: q.AfterNode}) <= 0 {
+	return q.isWithinBounds(e.ModTime, e.Node) && q.matchesKind(e)
+}
+
+func (q FileQuery) isWithinBounds(modTime int64, node NodeID) bool {
+	switch {
+	case modTime < q.ModifiedFrom:
+		return false
+	case q.ModifiedBefore == 0 && q.AfterNode == RootNodeID:
+		return true
+	case modTime == q.ModifiedBefore:
+		return bytes.Compare(node[:], q.AfterNode[:]) < 0
+	}
+	return modTime < q.ModifiedBefore
+}
+
+// matchesKind reports whether an entry has the property and one of the extensions that q asks for.
+func (q FileQuery) matchesKind(e Entry) bool {
+	if _, has := e.DeadProps[q.RequiredProp]; q.RequiredProp != "" && !has {
 		return false
 	}
 	_, ext := splitExt(e.Name)
@@ -47,7 +62,8 @@ func compareNewestFirst(a, b Entry) int {
 }
 
 // FindFiles returns at most limit matching files from a directory and its subtree, newest first. It
-// reads all names in the subtree and holds up to twice limit entries in memory.
+// reads all names in the subtree and holds up to twice limit entries in memory. A [FindCache] avoids
+// that for repeated queries.
 func (v View) FindFiles(dir NodeID, q FileQuery, limit int) (found []SearchResult) {
 	var best []Entry
 	truncate := func() {

@@ -44,6 +44,8 @@ func (r Result) IsCommitted() bool {
 type Applier struct {
 	CircleStateMachine *circlestate.StateMachine
 	HouseOf            func(ident.BoxID) ident.HouseID
+	// ChangeLog records the names that writes change. It may be nil.
+	ChangeLog *catalog.ChangeLog
 	// OnWrite, if not nil, is called for each write before its effect is visible to any reader. The
 	// holders are the boxes that store the write's chunks.
 	OnWrite func(v catalog.View, index uint64, w *catalog.Write, res Result, holders []ident.BoxID)
@@ -75,7 +77,7 @@ func (a Applier) applyWrite(tx kv.Writer, m *confstate.Membership, index uint64,
 		return Result{}, err
 	}
 	// mutant: switch the format level one entry late on one replica
-	out, err := catalog.Apply(tx, index, w, func() bool { return m.IsMajority(e.ChunkHolders) })
+	out, err := a.ChangeLog.Apply(tx, index, w, func() bool { return m.IsMajority(e.ChunkHolders) })
 	if err != nil {
 		return Result{}, err
 	}

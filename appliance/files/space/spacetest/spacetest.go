@@ -42,10 +42,12 @@ type Store struct {
 	FormatLevel uint64
 
 	chunkStore *chunk.Store
+	changeLog  catalog.ChangeLog
 
 	mu                sync.Mutex // guards the fields below
 	catalogState      *kv.Layer
 	appliedIndex      uint64
+	incarnation       uint64 // differs in each copy that RandomChanges makes
 	clockOffset       time.Duration
 	chunksUnavailable bool
 	uploadCount       int
@@ -149,6 +151,11 @@ func (s *Store) LookupName(ctx context.Context, dir, name string) (named *catalo
 		}
 	})
 	return named, nil
+}
+
+// ChangedNames lets [space.FS.ReadChanges] follow the changes, as on a box that has a replica.
+func (s *Store) ChangedNames(dir catalog.NodeID, from, to catalog.Digest) (map[string]bool, bool) {
+	return s.changeLog.ChangedNames(dir, from, to)
 }
 
 // FormatState implements [space.Store].
@@ -280,7 +287,7 @@ func (s *Store) Write(_ context.Context, author ident.AccountID, op catalog.Op, 
 }
 
 func (s *Store) applyWrite(w catalog.Write) (catalog.Outcome, error) {
-	w.ID = catalog.WriteID{Box: BoxID, Incarnation: 1, Seq: s.appliedIndex + 1}
+	w.ID = catalog.WriteID{Box: BoxID, Incarnation: 1 + s.incarnation, Seq: s.appliedIndex + 1}
 	w.DedupFloor, w.LeaderTime = w.ID.Seq, w.Time
 	b, err := catalog.EncodeWrite(w.ForLevel(s.FormatLevel))
 	if err != nil {
@@ -289,7 +296,7 @@ func (s *Store) applyWrite(w catalog.Write) (catalog.Outcome, error) {
 	if w, err = catalog.DecodeWrite(b); err != nil {
 		return catalog.Outcome{}, err
 	}
-	out, err := catalog.Apply(s.catalogState, s.appliedIndex+1, w, nil)
+	out, err := s.changeLog.Apply(s.catalogState, s.appliedIndex+1, w, nil)
 	if err != nil {
 		return out, err
 	}
@@ -297,9 +304,13 @@ func (s *Store) applyWrite(w catalog.Write) (catalog.Outcome, error) {
 		return out, errors.New("a write on a single box unexpectedly waits for a dependency or holders")
 	}
 	s.appliedIndex++
+	s.signalChange()
+	return out, nil
+}
+
+func (s *Store) signalChange() {
 	close(s.changeSignal)
 	s.changeSignal = make(chan struct{})
-	return out, nil
 }
 
 // Changed implements [space.Store].
