@@ -34,4 +34,20 @@ func TestLibrary_MemoryPerPhoto(t *testing.T) {
 	if t.Logf("a photo keeps %d bytes, and a rebuild allocates %d", kept, rebuild); kept > maxKeptBytes || rebuild > maxRebuildBytes {
 		t.Errorf("want at most %d and %d bytes", maxKeptBytes, maxRebuildBytes)
 	}
+
+	// That rebuild has recorded how the files are related, so later changes need none.
+	const maxUpdatableBytes, maxUpdateBytes = 340, 30
+	for i := range 3 {
+		d.assertNoError(d.SetFavourite(t.Context(), d.fs, d.mustTimeline().At(1+i).Path, true))
+		runtime.ReadMemStats(&start)
+		d.mustTimeline()
+		runtime.ReadMemStats(&end)
+	}
+	kept = int((heapMegabytes() - before) * 1e6 / count)
+	runtime.KeepAlive(first)
+	runtime.KeepAlive(d)
+	update := (end.TotalAlloc - start.TotalAlloc) / count
+	if t.Logf("after updates, a photo keeps %d bytes, and an update allocates %d", kept, update); kept > maxUpdatableBytes || update > maxUpdateBytes {
+		t.Errorf("want at most %d and %d bytes", maxUpdatableBytes, maxUpdateBytes)
+	}
 }

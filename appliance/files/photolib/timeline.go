@@ -35,7 +35,7 @@ const (
 )
 
 // LoadTimeline returns the current photos of a space, except those that are hidden or archived (see
-// [timeline.Timeline.Section]). It lists only the folders that have changed since the previous
+// [timeline.Timeline.Section]). It reads only the files that have changed since the previous
 // call. A photo whose content has not been read yet is dated by its name or its modification time,
 // and may move in a later timeline. For a personal space it returns the owner's photo library; see
 // [timeline.Timeline.Containing] for the other photos.
@@ -88,7 +88,7 @@ func (l *Library) refreshTimeline(ctx context.Context, c *spaceState, fs *space.
 
 func (l *Library) rebuildIfStale(c *spaceState) {
 	if changes := c.thumbStore().ChangeCount(); c.cachedTimeline == nil || changes != c.storeChangeCount {
-		c.cachedTimeline, c.storeChangeCount = timeline.Build(c.tree, c.thumbStore(), l.cfg.Now().Location()), changes
+		c.cachedTimeline, c.storeChangeCount = c.latestTimeline.Load().Update(c.tree, c.thumbStore(), l.cfg.Now().Location()), changes
 		c.latestTimeline.Store(c.cachedTimeline)
 	}
 }

@@ -159,6 +159,7 @@ func (s *Store) finishCompaction(next *storeFiles, moved map[Key]fileExtent) err
 	s.files.close()
 	s.files, s.entries = *next, entries
 	s.changeCount++
+	s.recentKeys = nil // any entry may have lost its thumbnail
 	return nil
 }
 

@@ -49,6 +49,7 @@ type Store struct {
 	entries     entryTable
 	files       storeFiles
 	changeCount uint64
+	recentKeys  []Key // of the latest changes, oldest first
 	closed      bool
 }
 
@@ -265,7 +266,7 @@ func (s *Store) UpdateThumbnail(key Key, jpeg []byte) (err error) {
 // setEntry updates an entry in memory and, on a best-effort basis, on disk. The caller must hold
 // mu.
 func (s *Store) setEntry(key Key, e Entry) {
-	s.changeCount++
+	s.recordChange(key)
 	s.entries.set(key, e)
 	if s.cfg.Path != "" && s.ensureWritable() == nil {
 		s.files.records.append(appendDiskRecords(nil, key, e)) // on failure, the entry is merely missing after a restart

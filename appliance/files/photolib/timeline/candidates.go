@@ -35,20 +35,20 @@ const maxFilesPerStem = 16
 // stemIndex finds the photos and videos of a folder by their [photometa.Stem].
 type stemIndex map[string][]int32
 
-func (s stemIndex) add(stem string, file int) {
+func (s stemIndex) add(stem string, file int32) {
 	if len(s[stem]) < maxFilesPerStem {
-		s[stem] = append(s[stem], int32(file))
+		s[stem] = append(s[stem], file)
 	}
 }
 
 // findCandidates fills in f.candidates. The result depends only on the folder's listing, so
 // successive timelines share it.
 func (f *folderNode) findCandidates() {
-	if !slices.ContainsFunc(f.files, func(x mediaFile) bool { return x.kind != filetype.StillPhoto || x.isEdited }) {
+	if f.hasOnlyUneditedPhotos() {
 		return
 	}
 	stems, numbered := f.indexStems()
-	for i, x := range f.files {
+	for i, x := range f.files.all() {
 		switch {
 		case x.kind == filetype.Sidecar:
 			f.addCandidates(i, sidecarName, f.sidecarTarget(x.name, stems))
@@ -69,11 +69,20 @@ func (f *folderNode) findCandidates() {
 	slices.SortStableFunc(f.candidates, func(a, b candidate) int { return cmp.Compare(a.match, b.match) })
 }
 
+func (f *folderNode) hasOnlyUneditedPhotos() bool {
+	for i := range f.files.len() {
+		if x := f.files.at(i); x.kind != filetype.StillPhoto || x.isEdited {
+			return false
+		}
+	}
+	return true
+}
+
 // indexStems indexes the photos and videos by their stems. The second index holds those with a copy
 // number, such as "IMG_1(1).HEIC", by their stems without that number.
 func (f *folderNode) indexStems() (stems, numbered stemIndex) {
-	stems, numbered = make(stemIndex, len(f.files)), stemIndex{}
-	for i, x := range f.files {
+	stems, numbered = make(stemIndex, f.files.len()), stemIndex{}
+	for i, x := range f.files.all() {
 		if x.kind == filetype.Sidecar {
 			continue
 		}
@@ -87,15 +96,15 @@ func (f *folderNode) indexStems() (stems, numbered stemIndex) {
 }
 
 // addCandidates adds a candidate for each of the targets that is of a suitable kind.
-func (f *folderNode) addCandidates(file int, match nameMatch, targets []int32) {
+func (f *folderNode) addCandidates(file int32, match nameMatch, targets []int32) {
 	for _, target := range targets {
-		kind := f.files[target].kind
+		kind := f.files.at(target).kind
 		suitable := match == sidecarName || kind == filetype.StillPhoto
 		if match == editedName {
-			suitable = (kind == filetype.VideoClip) == (f.files[file].kind == filetype.VideoClip)
+			suitable = (kind == filetype.VideoClip) == (f.files.at(file).kind == filetype.VideoClip)
 		}
-		if suitable && target != int32(file) && f.haveSameAdder(int32(file), target) {
-			f.candidates = append(f.candidates, candidate{int32(file), target, match})
+		if suitable && target != file && f.haveSameAdder(file, target) {
+			f.candidates = append(f.candidates, candidate{file, target, match})
 		}
 	}
 }
@@ -103,7 +112,7 @@ func (f *folderNode) addCandidates(file int, match nameMatch, targets []int32) {
 // haveSameAdder reports whether the owner added both files or neither. Somebody else's file must not
 // cover or describe one of the owner's photos.
 func (f *folderNode) haveSameAdder(a, b int32) bool {
-	return f.files[a].isAddedByOther() == f.files[b].isAddedByOther()
+	return f.files.at(a).isAddedByOther() == f.files.at(b).isAddedByOther()
 }
 
 func (f *mediaFile) isAddedByOther() bool { return f.origin == audience.AddedByOther }
@@ -114,13 +123,13 @@ func (f *mediaFile) isAddedByOther() bool { return f.origin == audience.AddedByO
 func (f *folderNode) sidecarTarget(name string, stems stemIndex) []int32 {
 	described := strings.TrimSuffix(name, path.Ext(name))
 	for _, i := range stems[photometa.Stem(described)] {
-		if strings.EqualFold(f.files[i].name, described) {
+		if strings.EqualFold(f.files.at(i).name, described) {
 			return []int32{i}
 		}
 	}
 	for _, kind := range []filetype.Kind{filetype.RawPhoto, filetype.StillPhoto, filetype.VideoClip} {
 		for _, i := range stems[photometa.Stem(name)] {
-			if f.files[i].kind == kind {
+			if f.files.at(i).kind == kind {
 				return []int32{i}
 			}
 		}

@@ -51,7 +51,7 @@ func (b *timelineBuilder) forEachCandidate(f *folderNode, fn func(file, target i
 func (b *timelineBuilder) isCompanion(file, photo int32, match nameMatch) bool {
 	x, y, item := b.files[file], b.files[photo], &b.fileItems[file]
 	switch listed := item.primaryFile().resolve(); {
-	case !x.hasMetadata || !y.hasMetadata:
+	case !b.hasMetadata(file, photo):
 		return false
 	case listed.kind == filetype.RawPhoto:
 		return x.clock.agrees(y.clock, tightToleranceSeconds) && !knownToDiffer(item.details.Camera, b.fileItems[photo].details.Camera)
@@ -94,15 +94,15 @@ func (b *timelineBuilder) attachCompanion(file, photo int32) {
 // must agree too, because only a short hash of the identifier is stored.
 func (b *timelineBuilder) pairRenamedVideos(f *folderNode) {
 	first, videos := b.firstFileIndex[f], map[thumbstore.ShotID]int32{}
-	for i := range int32(len(f.files)) {
-		if shot := b.files[first+i].shot; shot != 0 && b.isShown(first+i) && f.files[i].mayBeLiveVideo() {
+	for i := range f.files.len() {
+		if shot := b.files[first+i].shot; shot != 0 && b.isShown(first+i) && f.files.at(i).mayBeLiveVideo() {
 			videos[shot] = first + i
 		}
 	}
-	for i := range int32(len(f.files)) {
+	for i := range f.files.len() {
 		photo := first + i
 		video, found := videos[b.files[photo].shot]
-		if found && f.haveSameAdder(video-first, i) && f.files[i].kind == filetype.StillPhoto && b.isShown(photo) && b.isShown(video) &&
+		if found && f.haveSameAdder(video-first, i) && f.files.at(i).kind == filetype.StillPhoto && b.isShown(photo) && b.isShown(video) &&
 			b.files[video].clock.agrees(b.files[photo].clock, wideToleranceSeconds) {
 			b.attachCompanion(video, photo)
 		}
@@ -115,7 +115,7 @@ func (b *timelineBuilder) pairRenamedVideos(f *folderNode) {
 func (b *timelineBuilder) isEditOf(edit, original int32) bool {
 	x, y := b.files[edit], b.files[original]
 	switch {
-	case !x.hasMetadata || !y.hasMetadata || !b.isShown(edit) || b.fileItems[edit].originalIndex >= 0:
+	case !b.hasMetadata(edit, original) || !b.isShown(edit) || b.fileItems[edit].originalIndex >= 0:
 		return false
 	case b.roleOfFile[original].isCompanion() || b.root(original) == edit:
 		return false

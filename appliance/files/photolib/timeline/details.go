@@ -53,6 +53,9 @@ func (c *placeCache) lookUp(items []gridItem, fileCount int) placeIndex {
 	}
 	ofItem := make([]int32, len(items))
 	for i := range items {
+		if items[i].details.Position == (thumbstore.Position{}) {
+			continue
+		}
 		at := cellAt(items[i].details.Location())
 		n, ok := c.byCell[at]
 		if !ok {

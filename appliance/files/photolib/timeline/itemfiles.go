@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"iter"
 	"slices"
-	"sort"
 	"strings"
 )
 
@@ -70,8 +69,7 @@ func (pi *photoIndex) filesOfItemAt(at int32) iter.Seq2[fileRef, FileRole] {
 			return
 		}
 		for n := pi.nextFileOfItem[pi.globalFileIndex(pi.items[at].primaryFile())]; n >= 0; n = pi.nextFileOfItem[n] {
-			f := pi.folders[sort.Search(len(pi.folders), func(i int) bool { return pi.firstFileIndex[pi.folders[i]] > n })-1]
-			if !yield(fileRef{f, n - pi.firstFileIndex[f]}, pi.roleOfFile[n]) {
+			if !yield(pi.fileAt(n), pi.roleOfFile[n]) {
 				return
 			}
 		}

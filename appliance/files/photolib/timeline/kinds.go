@@ -1,6 +1,7 @@
 package timeline
 
 import (
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -35,7 +36,11 @@ var iPhoneScreenshotName = regexp.MustCompile(`(?i)^IMG_E?\d{4}( \(\d+\))?\.PNG$
 // The name finds the screenshots that lack [photometa.ScreenshotKeyword], because an earlier release
 // read them or because their metadata was removed.
 func (m *gridItem) isNamedAsScreenshot() bool {
-	return m.details.Camera == 0 && iPhoneScreenshotName.MatchString(m.primaryFile().resolve().name)
+	if m.details.Camera != 0 {
+		return false
+	}
+	name := m.fileName()
+	return strings.EqualFold(path.Ext(name), ".png") && iPhoneScreenshotName.MatchString(name) // the first test is much faster
 }
 
 // synonymsOf returns the texts that a search word finds. That is only the word itself, unless it

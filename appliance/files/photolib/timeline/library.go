@@ -61,19 +61,20 @@ func (t *Tree) chains() iter.Seq2[*folderNode, audience.FolderChain] {
 	}
 }
 
-// fileSet says for each file of a tree, by its global index, whether it is in the set.
+// fileSet says for each file of a tree, by its position, whether it is in the set.
 type fileSet []bool
 
-// selectFiles returns the files that pass the test which testFor returns for their folder.
-func (t *Tree) selectFiles(testFor func(audience.FolderChain) func(*mediaFile) bool) fileSet {
+// selectFiles returns the files that pass the test which testFor returns for their folder. All files
+// pass a test that is nil.
+func (t *Tree) selectFiles(testFor func(*folderNode, audience.FolderChain) func(*mediaFile) bool) fileSet {
 	set := make(fileSet, 0, t.fileCount())
 	for f, chain := range t.chains() {
-		if len(f.files) == 0 {
+		if f.files.len() == 0 {
 			continue
 		}
-		test := testFor(chain)
-		for i := range f.files {
-			set = append(set, test(&f.files[i]))
+		test := testFor(f, chain)
+		for i := range f.files.len() {
+			set = append(set, test == nil || test(f.files.at(i)))
 		}
 	}
 	return set
@@ -83,9 +84,12 @@ func (t *Tree) selectFiles(testFor func(audience.FolderChain) func(*mediaFile) b
 // personal. Hidden photos belong to the library wherever they are, so that they can be unhidden and
 // go on hiding their duplicates. What a file request receives is archived, and appears in Archive.
 func (t *Tree) libraryFiles() fileSet {
-	return t.selectFiles(func(chain audience.FolderChain) func(*mediaFile) bool {
+	return t.selectFiles(func(f *folderNode, chain audience.FolderChain) func(*mediaFile) bool {
 		isLeftOut := t.owner != "" && chain.IsLeftOut()
 		showsOthers := t.showsOthersIn(chain)
+		if !isLeftOut && (showsOthers || !f.mayHaveOthersFiles) {
+			return nil
+		}
 		return func(x *mediaFile) bool {
 			if x.visibility == photometa.Hidden {
 				return true
@@ -98,7 +102,7 @@ func (t *Tree) libraryFiles() fileSet {
 // Containing returns o, unless the file at path is outside the library because its folder is left
 // out or somebody else added it. It then returns the visible section of all such files.
 func (o *Timeline) Containing(path string) *Timeline {
-	if r, ok := o.index.findFile(path); ok && !o.index.included[o.index.globalFileIndex(r)] && o.index.outside != nil {
+	if r, ok := o.index.findFile(path); ok && !o.index.included[o.index.positions.globalFileIndex(r)] && o.index.outside != nil {
 		return o.index.outside().sections[photometa.Visible]
 	}
 	return o
@@ -121,11 +125,11 @@ func (o *Timeline) OwnCopiesOutside(path string) (paths []string) {
 		return nil
 	}
 	outside := o.index.outside()
-	for i := range outside.items {
-		if outside.items[i].contentHash != o.index.items[at].contentHash {
+	for i, m := range outside.allItems() {
+		if m.contentHash != o.index.items[at].contentHash {
 			continue
 		}
-		for r := range outside.filesOfItemAt(int32(i)) {
+		for r := range outside.filesOfItemAt(i) {
 			if !r.resolve().isAddedByOther() {
 				paths = append(paths, r.path())
 			}
@@ -168,7 +172,7 @@ func (pi *photoIndex) sharedIndex(choice *circlestate.LibraryFolders) *photoInde
 	if cache.byChoice == nil || len(cache.byChoice) >= maxSharedIndexes {
 		cache.byChoice = map[string]*photoIndex{}
 	}
-	files := pi.tree.selectFiles(func(chain audience.FolderChain) func(*mediaFile) bool {
+	files := pi.tree.selectFiles(func(_ *folderNode, chain audience.FolderChain) func(*mediaFile) bool {
 		isShared := chain.ReachesPartner(choice)
 		// mutant: show a partner all folders
 		return func(x *mediaFile) bool { return isShared && x.origin == audience.Own }
@@ -176,7 +180,7 @@ func (pi *photoIndex) sharedIndex(choice *circlestate.LibraryFolders) *photoInde
 	index := pi
 	if !slices.Equal(files, pi.included) {
 		pi.dropWithheld(files)
-		index = pi.buildOther(files)
+		index = pi.buildOther("shared "+key, files)
 	}
 	cache.byChoice[key] = index
 	return index
@@ -186,7 +190,8 @@ func (pi *photoIndex) sharedIndex(choice *circlestate.LibraryFolders) *photoInde
 // archived duplicate, or an edited copy, which may conceal something.
 func (pi *photoIndex) dropWithheld(files fileSet) {
 	hasEdit := pi.editedItemsAmong(files)
-	for n, at := range pi.itemIndexOfFile {
+	for n := range int32(len(files)) {
+		at := pi.itemIndexOfFile[pi.indexAt(n)]
 		if at == noItem {
 			files[n] = false
 			continue
@@ -199,13 +204,13 @@ func (pi *photoIndex) dropWithheld(files fileSet) {
 // editedItemsAmong returns the edited items whose shown content is in one of files.
 func (pi *photoIndex) editedItemsAmong(files fileSet) map[int32]bool {
 	found := map[int32]bool{}
-	for at := range int32(len(pi.items)) {
-		if pi.items[at].originalIndex < 0 {
-			continue
-		}
-		for r := range pi.filesOfItemAt(at) {
-			e, _ := pi.metadata.Get(r.resolve().key)
-			if files[pi.globalFileIndex(r)] && e.ContentHash == pi.items[at].contentHash {
+	for f, first := range pi.positions.firstFileIndex {
+		for i := range f.files.len() {
+			at := pi.itemIndexOfFile[pi.indexAt(first+i)]
+			if !files[first+i] || at == noItem || pi.items[at].originalIndex < 0 {
+				continue
+			}
+			if e, _ := pi.metadata.Get(f.files.at(i).key); e.ContentHash == pi.items[at].contentHash {
 				found[at] = true
 			}
 		}
@@ -227,8 +232,8 @@ type Folder struct {
 func (o *Timeline) Folders() (list []Folder) {
 	for f, chain := range o.index.tree.chains() {
 		folder := Folder{Chain: slices.Clone(chain)}
-		for i := range f.files {
-			switch x := &f.files[i]; {
+		for i := range f.files.len() {
+			switch x := f.files.at(i); {
 			case x.kind == filetype.Sidecar || x.visibility != photometa.Visible:
 			case x.isAddedByOther():
 				folder.OthersCount++
@@ -252,7 +257,10 @@ func (o *Timeline) InFolderOf(path string) *Timeline {
 	file, _ := o.index.findFile(path)
 	item, _ := o.index.findItem(path)
 	return o.selectItems(func(source *Shared, at int32) bool {
-		return source == nil && (at == item || o.index.items[at].dir == file.dir)
+		if source != nil || file.dir == nil {
+			return false
+		}
+		return at == item || o.index.items[at].dir.path == file.dir.path
 	})
 }
 

@@ -56,7 +56,7 @@ func (pi *photoIndex) namesByItem() map[int32][]string {
 		folder := pi.folders[k]
 		for _, use := range index.labelUses {
 			l, n := index.labels[use.text], pi.firstFileIndex[folder]+use.file
-			if l.kind != photometa.Person || !pi.describesItem(n, false) || folder.files[use.file].isAddedByOther() {
+			if l.kind != photometa.Person || !pi.describesItem(n, false) || folder.files.at(use.file).isAddedByOther() {
 				continue
 			}
 			if at := pi.itemIndexOfFile[n]; !slices.Contains(names[at], l.text) {

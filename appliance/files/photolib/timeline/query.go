@@ -59,6 +59,19 @@ type DuplicateGroup struct {
 	Size int64
 }
 
+// DuplicateCount returns the number of groups that [Timeline.Duplicates] returns for a whole section.
+func (o *Timeline) DuplicateCount(v photometa.Visibility) (groups int) {
+	for _, duplicates := range o.index.duplicateGroups {
+		shown := 0
+		for _, r := range duplicates {
+			at := o.index.itemIndexOfFile[o.index.globalFileIndex(r)]
+			shown += boolToInt(at != noItem && o.index.items[at].visibility == v)
+		}
+		groups += boolToInt(shown > 1)
+	}
+	return groups
+}
+
 // Duplicates returns the groups of files with identical content that appear in this timeline, with
 // the group that wastes the most bytes first. It also returns the total size of all files other
 // than the first of each group. Those bytes count toward the size of the space, although a disk

@@ -152,7 +152,7 @@ func (pi *photoIndex) matchText(q textQuery, labels SearchLabels, withFileNames,
 	for k, index := range pi.textIndexes() {
 		f := pi.folders[k]
 		inPaths, inTexts := q.wordsInPaths(f, index, withFileNames, isShared), index.match(q, isShared)
-		for i, n := 0, pi.firstFileIndex[f]; i < len(f.files); i, n = i+1, n+1 {
+		for i, n := 0, pi.firstFileIndex[f]; i < len(inPaths); i, n = i+1, n+1 {
 			if !pi.describesItem(n, isShared) {
 				continue
 			}
@@ -178,7 +178,7 @@ func (q textQuery) wordsInPaths(f *folderNode, index *textIndex, withFileNames, 
 	if !isShared {
 		inFolder = q.wordsIn(collation.SearchForms(f.path + "/"))
 	}
-	found := slices.Repeat([]wordSet{inFolder}, len(f.files))
+	found := slices.Repeat([]wordSet{inFolder}, int(f.files.len()))
 	if withFileNames {
 		index.names.match(q, found)
 	}

@@ -1,6 +1,10 @@
 package timeline
 
-import "redhen/appliance/media/photometa"
+import (
+	"iter"
+
+	"redhen/appliance/media/photometa"
+)
 
 // Section returns all items that have the given visibility, regardless of the filter and the
 // section of o. An item has the strictest visibility of any of its files.
@@ -15,6 +19,19 @@ func (o *Timeline) VisibilityOf(path string) photometa.Visibility {
 		return o.index.items[at].visibility
 	}
 	return photometa.Visible
+}
+
+// allItems iterates over the items of all sections, and yields their indexes in pi.items.
+func (pi *photoIndex) allItems() iter.Seq2[int32, *gridItem] {
+	return func(yield func(int32, *gridItem) bool) {
+		for _, section := range pi.sections {
+			for i := range section.Len() {
+				if at := section.unfilteredIndex(i); !yield(at, &pi.items[at]) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // splitSections creates one timeline for each visibility. No timeline spans several sections, so no
@@ -35,12 +52,12 @@ func (pi *photoIndex) splitSections() {
 
 // hideUnreadRelatives covers the time until new files have been read and can be grouped. A file
 // that may turn out to be a copy or a companion of a hidden or archived file, judging by its size
-// or its name, gets that file's visibility meanwhile.
-func (b *timelineBuilder) hideUnreadRelatives() {
+// or its name, gets that file's visibility meanwhile. It adds the sizes of the builder's own
+// hidden and archived files to bySize.
+func (b *timelineBuilder) hideUnreadRelatives(bySize map[int64]photometa.Visibility) {
 	if len(b.filesWithoutMetadata) == 0 {
 		return
 	}
-	bySize := map[int64]photometa.Visibility{}
 	for i := range b.fileItems {
 		if m := &b.fileItems[i]; m.visibility != photometa.Visible {
 			size := m.primaryFile().resolve().size
@@ -53,7 +70,7 @@ func (b *timelineBuilder) hideUnreadRelatives() {
 	}
 	for _, f := range b.folders {
 		b.forEachCandidate(f, func(file, target int32, match nameMatch) {
-			if match != sidecarName && (!b.files[file].hasMetadata || !b.files[target].hasMetadata) {
+			if match != sidecarName && !b.hasMetadata(file, target) {
 				strictest := max(b.fileItems[file].visibility, b.fileItems[target].visibility)
 				b.fileItems[file].visibility, b.fileItems[target].visibility = strictest, strictest
 			}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/files/photolib/thumbstore"
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/photometa"
 	"redhen/raftnode/fsm/catalog"
@@ -69,7 +70,8 @@ func (pi *photoIndex) markUnreadItems() {
 			hiddenSizes[r.resolve().size] = true
 		}
 	}
-	for at := 0; len(hiddenSizes) > 0 && at < len(pi.items); at++ {
+	pi.hasUnreadConcealedFile = len(hiddenSizes) > 0
+	for at := 0; pi.hasUnreadConcealedFile && at < len(pi.items); at++ {
 		m := &pi.items[at]
 		m.hasUnreadFile = m.hasUnreadFile || hiddenSizes[m.primaryFile().resolve().size]
 	}
@@ -88,7 +90,7 @@ func (s *Shared) Timeline() *Timeline { return Empty().With(s) }
 
 // Empty returns a timeline without items.
 func Empty() *Timeline {
-	return Build(&Tree{root: &folderNode{path: "/"}, placeCache: &placeCache{}}, nil, time.UTC)
+	return Build(&Tree{root: &folderNode{path: "/"}, placeCache: &placeCache{}}, thumbstore.Open(thumbstore.Config{}), time.UTC)
 }
 
 func (s *Shared) folderPath(f *folderNode) string {
@@ -180,16 +182,17 @@ func (o *Timeline) With(sources ...*Shared) *Timeline {
 		count += len(s.index.items)
 	}
 	seen, lists := make(contentSet, 2*count+1), [][]int32{make([]int32, o.Len())}
-	for i := range o.index.items {
-		content := o.index.items[i].contentHash
-		*seen.find(content) = content
+	for _, m := range o.index.allItems() {
+		*seen.find(m.contentHash) = m.contentHash
 	}
 	for i := range lists[0] {
 		lists[0][i] = o.unfilteredIndex(i)
 	}
 	for n, s := range sources {
-		list := make([]int32, 0, len(s.index.items))
-		for at := range s.index.items {
+		visible := s.AllVisible()
+		list := make([]int32, 0, visible.Len())
+		for i := range visible.Len() {
+			at := int(visible.unfilteredIndex(i))
 			m := &s.index.items[at]
 			if slot := seen.find(m.contentHash); *slot == 0 && s.contains(m) {
 				if list = append(list, int32((n+1)<<itemIndexBits|at)); n < len(sources)-1 {

@@ -37,27 +37,27 @@ func (pi *photoIndex) indexTexts() []*textIndex {
 	for k, f := range pi.folders {
 		var keywords []thumbstore.Keywords
 		if first := int(pi.firstFileIndex[f]); pi.keywordsOfFile != nil {
-			keywords = pi.keywordsOfFile[first : first+len(f.files)]
+			keywords = pi.keywordsOfFile[first : first+int(f.files.len())]
 		}
 		if list[k] = f.textIndex.Load(); list[k] == nil || !slices.Equal(list[k].keywords, keywords) {
-			list[k] = newTextIndex(f.files, slices.Clone(keywords))
+			list[k] = newTextIndex(&f.files, slices.Clone(keywords))
 			f.textIndex.Store(list[k])
 		}
 	}
 	return list
 }
 
-func newTextIndex(files []mediaFile, keywords []thumbstore.Keywords) *textIndex {
-	index, wordIDs, labelIDs := &textIndex{keywords: keywords, fileCount: len(files)}, map[string]int32{}, map[label]int32{}
+func newTextIndex(files *fileList, keywords []thumbstore.Keywords) *textIndex {
+	index, wordIDs, labelIDs := &textIndex{keywords: keywords, fileCount: int(files.len())}, map[string]int32{}, map[label]int32{}
 	var names, words []string
-	for i := range int32(len(files)) {
+	for i, x := range files.all() {
 		addWords := func(uses *[]textUse, text string) {
 			for word := range strings.FieldsSeq(text) {
 				*uses = append(*uses, textUse{i, intern(wordIDs, &words, word)})
 			}
 		}
-		d := files[i].description()
-		names = append(names, files[i].name)
+		d := x.description()
+		names = append(names, x.name)
 		addWords(&index.wordUses, d.caption)
 		addWords(&index.albumUses, d.albums)
 		texts := d.people

@@ -9,7 +9,6 @@ import (
 	"iter"
 	"slices"
 	"sort"
-	"strings"
 	"time"
 
 	"redhen/appliance/files/photolib/thumbstore"
@@ -89,10 +88,10 @@ type MonthRange struct {
 // immutable and safe for concurrent use.
 type Timeline struct {
 	index           *photoIndex
-	selectedIndexes []int32 // ascending indexes into index.items; nil selects all
+	selectedIndexes []int32 // indexes into index.items; nil selects all
 	months          []MonthRange
 	sources         []*Shared // if there are any, selectedIndexes also refers to their items; see itemIndexBits
-	order           Order     // if it is not NewestFirst, selectedIndexes is not ascending
+	order           Order     // of selectedIndexes
 }
 
 func newTimeline(index *photoIndex, selected []int32) *Timeline {
@@ -203,7 +202,9 @@ func (o *Timeline) IndexOf(path string) (int, bool) {
 		return max(i, 0), i >= 0
 	}
 	if o.selectedIndexes != nil {
-		return slices.BinarySearch(o.selectedIndexes, at)
+		return slices.BinarySearchFunc(o.selectedIndexes, at, func(a, b int32) int {
+			return compareNewestFirst(&o.index.items[a], &o.index.items[b])
+		})
 	}
 	return int(at), true
 }
@@ -214,10 +215,11 @@ func (pi *photoIndex) findItem(path string) (int32, bool) {
 	if !ok {
 		return noItem, false
 	}
-	at := pi.itemIndexOfFile[pi.globalFileIndex(r)]
+	at := pi.itemIndexOfFile[pi.indexAt(pi.positions.globalFileIndex(r))]
 	return at, at != noItem
 }
 
+// findFile returns the file at path in the tree.
 func (pi *photoIndex) findFile(path string) (fileRef, bool) {
 	path, err := space.Clean(path)
 	if err != nil {
@@ -233,8 +235,8 @@ func (pi *photoIndex) findFile(path string) (fileRef, bool) {
 	if in == nil {
 		return fileRef{}, false
 	}
-	i, ok := slices.BinarySearchFunc(in.files, name, func(f mediaFile, name string) int { return strings.Compare(f.name, name) })
-	return fileRef{in, int32(i)}, ok
+	i, ok := in.files.find(name)
+	return fileRef{in, i}, ok
 }
 
 // IndexBefore returns the index of the first item taken before the wall-clock time of t. It returns
@@ -248,7 +250,7 @@ func (o *Timeline) IndexBefore(t time.Time) int {
 func (o *Timeline) Months() []MonthRange { return slices.Clone(o.months) }
 
 // FilesWithoutMetadata iterates over the files whose metadata was unknown when the timeline was
-// built, newest first.
+// built. Those that have changed last come first, and then the newest.
 func (o *Timeline) FilesWithoutMetadata() iter.Seq[File] {
 	return filesOf(o.index.filesWithoutMetadata)
 }
@@ -258,12 +260,12 @@ func (o *Timeline) FilesWithoutMetadata() iter.Seq[File] {
 func (o *Timeline) CountWithoutMetadata() int { return len(o.index.filesWithoutMetadata) }
 
 // FilesWithoutThumbnail iterates over the items that had no thumbnail when the timeline was built,
-// newest first and in all sections. It yields each item's file and the size of that file. The photos
+// section by section and newest first. It yields each item's file and the size of that file. The photos
 // outside the library follow, because folders and their members show thumbnails too.
 func (o *Timeline) FilesWithoutThumbnail() iter.Seq2[File, int64] {
 	return func(yield func(File, int64) bool) {
-		for i := range o.index.items {
-			if m := &o.index.items[i]; m.thumbState != thumbstore.StateGenerated && !yield(m.dir.fileAt(m.fileIndex), m.primaryFile().resolve().size) {
+		for _, m := range o.index.allItems() {
+			if m.thumbState != thumbstore.StateGenerated && !yield(m.dir.fileAt(m.fileIndex), m.primaryFile().resolve().size) {
 				return
 			}
 		}

@@ -117,8 +117,18 @@ func TestReadTree_SkipsApplicationFolders(t *testing.T) {
 	w.assertItems(w.buildTimeline(), "/a/Calendars/1.jpg")
 }
 
+func TestReadTree_ListsNoFolderWhoseChangesAreKnown(t *testing.T) {
+	w := newTestEnv(t)
+	w.putFile("/a/1.jpg")
+	w.buildTimeline()
+	w.putFile("/a/2.jpg")
+	w.assertItems(w.buildTimeline(), "/a/2.jpg", "/a/1.jpg")
+	w.assertEqual([]string(nil), w.listedDirs)
+}
+
 func TestReadTree_RelistsOnlyChangedFolders(t *testing.T) {
 	w := newTestEnv(t)
+	w.fs = space.New(space.Config{Store: struct{ space.Store }{w}, Account: "ada"}) // without a change log
 	w.putFile("/a/x/1.jpg")
 	w.putFile("/a/y/2.jpg")
 	w.putFile("/b/3.jpg")

@@ -1,6 +1,7 @@
 package timeline
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -8,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"unique"
 
@@ -41,10 +43,14 @@ type folderNode struct {
 	path        string
 	photoFolder audience.PhotoFolder
 	digest      catalog.Digest
-	files       []mediaFile               // sorted by name
-	candidates  []candidate               // files that may belong together
+	cursor      space.Cursor
+	files       fileList
+	candidates  []candidate               // files that may belong together; see candidatesOnce
 	subfolders  []*folderNode             // sorted by path
 	textIndex   atomic.Pointer[textIndex] // a cache; nil until the first search
+
+	mayHaveOthersFiles bool      // false if the owner has added all files
+	candidatesOnce     sync.Once // fills in candidates when a build first needs them
 }
 
 // mediaFile is a file in a Tree whose name is that of a photo, a video or an XMP sidecar. It is
@@ -71,7 +77,8 @@ type mediaFile struct {
 
 // ReadTree returns the current tree of a space. earlier is the result of a previous call, or nil.
 // Its folders are reused if their digests (hashes that change with anything below the folder) are
-// unchanged. If nothing has changed, ReadTree returns earlier itself.
+// unchanged. Of a changed folder, only the changed files are read if the space knows them. If nothing
+// has changed, ReadTree returns earlier itself.
 //
 // owner is the owner of a whole personal space. For any other view it is empty, and the timeline
 // then shows everybody's photos from all folders.
@@ -109,8 +116,12 @@ func readFolder(ctx context.Context, fs *space.FS, owner ident.AccountID, dir sp
 	if old != nil && old.hasDigest() && old.digest == dir.DirDigest {
 		return old, nil
 	}
-	f := &folderNode{path: dir.Path, photoFolder: audience.NewPhotoFolder(dir), digest: dir.DirDigest}
-	subdirs, err := f.loadFiles(ctx, fs, owner)
+	f := &folderNode{path: dir.Path, photoFolder: audience.NewPhotoFolder(dir), digest: dir.DirDigest, cursor: fs.CursorAt(dir)}
+	var err error
+	subdirs, isFollowed := f.followChanges(ctx, fs, owner, dir, old)
+	if !isFollowed {
+		subdirs, err = f.loadFiles(ctx, fs, owner)
+	}
 	if errors.Is(err, space.ErrNotFound) || errors.Is(err, space.ErrNotDirectory) {
 		return &folderNode{path: dir.Path, photoFolder: f.photoFolder}, nil // the folder was deleted just now
 	} else if err != nil {
@@ -129,36 +140,53 @@ func readFolder(ctx context.Context, fs *space.FS, owner ident.AccountID, dir sp
 
 // loadFiles fills in the files of f and returns the subfolders that may contain photos.
 func (f *folderNode) loadFiles(ctx context.Context, fs *space.FS, owner ident.AccountID) (subdirs []space.Info, _ error) {
-	all, err := fs.List(ctx, f.path)
-	for _, info := range all {
-		if k := KindByName(info.Name); info.IsDir && !isIgnoredFolder(info) {
-			subdirs = append(subdirs, info)
-		} else if !info.IsDir && k != filetype.NotMedia && info.Size > 0 && filetype.SkipFile(info.Path) == filetype.NotSkipped && !visibility.IsOriginalDeleted(info.Props) && !info.IsReuploaded() {
-			f.files = append(f.files, newMediaFile(info, k, owner))
-		} else if audience.IsNoMediaFile(info, owner) {
-			f.photoFolder.HasNoMediaFile = true
+	var found folderEntries
+	for info, err := range fs.Entries(ctx, f.path) {
+		if err != nil {
+			return nil, err
 		}
+		found.add(info, owner)
 	}
-	f.files = slices.Clone(f.files) // drop the spare capacity
-	slices.SortFunc(f.files, func(a, b mediaFile) int { return strings.Compare(a.name, b.name) })
-	f.packNames()
-	f.findCandidates()
-	return subdirs, err
+	f.files.listed = slices.Clone(found.files) // drop the spare capacity
+	slices.SortFunc(f.files.listed, func(a, b mediaFile) int { return strings.Compare(a.name, b.name) })
+	packNames(f.files.listed)
+	f.mayHaveOthersFiles = found.hasOthersFiles
+	f.photoFolder.HasNoMediaFile = found.hasNoMediaFile
+	return found.subdirs, nil
+}
+
+// folderEntries collects the entries of a folder that matter for a timeline.
+type folderEntries struct {
+	files                          []mediaFile
+	subdirs                        []space.Info
+	hasOthersFiles, hasNoMediaFile bool
+}
+
+func (e *folderEntries) add(info space.Info, owner ident.AccountID) {
+	if k := KindByName(info.Name); info.IsDir && !isIgnoredFolder(info) {
+		e.subdirs = append(e.subdirs, info)
+	} else if !info.IsDir && k != filetype.NotMedia && info.Size > 0 && filetype.SkipFile(info.Path) == filetype.NotSkipped && !visibility.IsOriginalDeleted(info.Props) && !info.IsReuploaded() {
+		x := newMediaFile(info, k, owner)
+		e.files = append(e.files, x)
+		e.hasOthersFiles = e.hasOthersFiles || x.isAddedByOther()
+	} else if audience.IsNoMediaFile(info, owner) {
+		e.hasNoMediaFile = true
+	}
 }
 
 // packNames copies the file names into a single string. A name from a listing is part of the file's
 // path and would keep the whole path in memory.
-func (f *folderNode) packNames() {
+func packNames(files []mediaFile) {
 	size := 0
-	for i := range f.files {
-		size += len(f.files[i].name)
+	for i := range files {
+		size += len(files[i].name)
 	}
 	var packed strings.Builder
 	packed.Grow(size)
-	for i := range f.files {
+	for i := range files {
 		start := packed.Len()
-		packed.WriteString(f.files[i].name)
-		f.files[i].name = packed.String()[start:]
+		packed.WriteString(files[i].name)
+		files[i].name = packed.String()[start:]
 	}
 }
 
@@ -222,21 +250,26 @@ func (f *folderNode) walk(yield func(*folderNode) bool) bool {
 // photoFolders iterates over the folders that contain photos or videos.
 func (t *Tree) photoFolders() iter.Seq[*folderNode] {
 	return func(yield func(*folderNode) bool) {
-		t.root.walk(func(f *folderNode) bool { return len(f.files) == 0 || yield(f) })
+		t.root.walk(func(f *folderNode) bool { return f.files.len() == 0 || yield(f) })
 	}
 }
 
-// NewFilesWithoutMetadata returns the files that have no metadata and are in a folder that has
-// changed since the tree earlier. They are in reverse order of path, which tends to be newest first.
+// NewFilesWithoutMetadata returns the files that have no metadata and are new or have new content
+// since the tree earlier. They are in reverse order of path, which tends to be newest first.
 func (t *Tree) NewFilesWithoutMetadata(earlier *Tree, metadata MetadataSource) (files []File) {
 	var visit func(f, old *folderNode)
 	visit = func(f, old *folderNode) {
 		if f == old {
 			return
 		}
-		for i, x := range f.files {
+		matcher := fileMatcher{earlier: &cmp.Or(old, &folderNode{}).files}
+		for i := range f.files.len() {
+			x := f.files.at(i)
+			if j := matcher.match(x); j != noFile && (old.files.at(j) == x || old.files.at(j).key == x.key) {
+				continue
+			}
 			if _, known := metadata.Get(x.key); !known {
-				files = append(files, f.fileAt(int32(i)))
+				files = append(files, f.fileAt(i))
 			}
 		}
 		for _, sub := range f.subfolders {
@@ -257,7 +290,8 @@ type File struct {
 }
 
 func (f *folderNode) fileAt(i int32) File {
-	return File{space.Join(f.path, f.files[i].name), f.files[i].key, f.files[i].rotation}
+	x := f.files.at(i)
+	return File{space.Join(f.path, x.name), x.key, x.rotation}
 }
 
 // VersionTag returns the [Photo.VersionTag] of the file.
@@ -274,8 +308,8 @@ func (f File) VersionTag() string {
 func (t *Tree) Files() iter.Seq[File] {
 	return func(yield func(File) bool) {
 		for _, f := range slices.Backward(slices.Collect(t.photoFolders())) {
-			for i := range slices.Backward(f.files) {
-				if !yield(f.fileAt(int32(i))) {
+			for i := f.files.len() - 1; i >= 0; i-- {
+				if !yield(f.fileAt(i)) {
 					return
 				}
 			}
@@ -285,7 +319,7 @@ func (t *Tree) Files() iter.Seq[File] {
 
 func (t *Tree) fileCount() (count int) {
 	for f := range t.photoFolders() {
-		count += len(f.files)
+		count += int(f.files.len())
 	}
 	return count
 }
@@ -294,7 +328,7 @@ func (t *Tree) fileCount() (count int) {
 func (t *Tree) Keys() []thumbstore.Key {
 	keys := make([]thumbstore.Key, 0, t.fileCount())
 	for f := range t.photoFolders() {
-		for _, x := range f.files {
+		for _, x := range f.files.all() {
 			keys = append(keys, x.key)
 		}
 	}

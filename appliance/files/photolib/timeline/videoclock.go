@@ -37,25 +37,36 @@ const (
 type clockResolver struct {
 	items      []gridItem
 	references func() []zoneReference
-	fallback   func() *time.Location
+	fallback   *time.Location
 	numbered   func() []numberedPhoto
 }
 
 // resolveUTCTimes converts the time of every item with isUTC to local wall-clock time. The result
-// depends on boxZone only if neither the item nor the other items reveal a zone.
-func resolveUTCTimes(items []gridItem, boxZone *time.Location) {
+// depends on boxZone only if neither the item nor the other items reveal a zone. It returns home, or
+// the home zone of the items if home is unknown and an item may need it. onShift receives the
+// index of each item whose time has changed, and the seconds that were added.
+func resolveUTCTimes(items []gridItem, boxZone *time.Location, home homeZone, onShift func(int, int64)) homeZone {
 	r := &clockResolver{items: items}
 	r.references, r.numbered = sync.OnceValue(r.findReferences), sync.OnceValue(r.findNumberedPhotos)
-	r.fallback = sync.OnceValue(func() *time.Location { return cmp.Or(r.homeZone(), boxZone) })
 	for i := range items {
-		if item := &items[i]; item.isUTC {
+		item := &items[i]
+		recorded := item.takenUnix
+		if item.isUTC {
+			if !home.isKnown {
+				home = r.findHomeZone()
+			}
+			r.fallback = cmp.Or(home.zone, boxZone)
 			item.takenUnix = r.fitBetweenPhotos(item, r.localTime(item))
 		} else if item.isDJIVideo() {
 			asUTC := photometa.Date{Unix: item.takenUnix, Source: photometa.DateFromCapture, IsUTC: true}
 			duration := time.Duration(item.durationMillis) * time.Millisecond
 			item.takenUnix = r.fitBetweenPhotos(item, photometa.BestDate(duration, asUTC, photometa.NameDate(item.fileName())).Unix)
 		}
+		if item.takenUnix != recorded {
+			onShift(i, item.takenUnix-recorded)
+		}
 	}
+	return home
 }
 
 func (g *gridItem) fileName() string { return g.primaryFile().resolve().name }
@@ -103,7 +114,7 @@ func (r *clockResolver) localTime(item *gridItem) int64 {
 			return after
 		}
 	}
-	return toWallClock(item.takenUnix, r.fallback())
+	return toWallClock(item.takenUnix, r.fallback)
 }
 
 // zoneReference is an item that reveals its time zone, by an offset or by its position.
@@ -188,9 +199,17 @@ func areNearby(x, y photometa.Location) bool {
 	return max(north, -north, east, -east) <= 0.5
 }
 
-// homeZone returns the zone in which photos were taken on most days, or nil if there is no majority.
-// It counts days because a holiday yields more photos than the months at home.
-func (r *clockResolver) homeZone() *time.Location {
+// homeZone is the zone in which photos were taken on most days.
+type homeZone struct {
+	isKnown bool
+	zone    *time.Location // nil if there is no majority
+	// tolerance is the number of photos with a position that can be added or removed without any effect
+	// on zone. Each changes the number of days in a zone, and the total, by at most one.
+	tolerance int
+}
+
+// findHomeZone counts days because a holiday yields more photos than the months at home.
+func (r *clockResolver) findHomeZone() homeZone {
 	daysInZone, days, previousDay := map[*time.Location]int{}, 0, int64(0)
 	for _, ref := range slices.Backward(r.references()) {
 		photo, day := &r.items[ref.itemIndex], ref.instant/daySeconds
@@ -199,12 +218,14 @@ func (r *clockResolver) homeZone() *time.Location {
 			days, previousDay = days+1, day
 		}
 	}
+	most := 0
 	for zone, n := range daysInZone {
 		if n >= minHomeZoneDays && 2*n > days {
-			return zone
+			return homeZone{isKnown: true, zone: zone, tolerance: min(n-minHomeZoneDays, (2*n-days-1)/2)}
 		}
+		most = max(most, n)
 	}
-	return nil
+	return homeZone{isKnown: true, tolerance: max(minHomeZoneDays-1-most, (days-2*most)/2)}
 }
 
 // numberedPhoto is a photo with a camera's running number in its name.
@@ -224,7 +245,7 @@ func fileNumber(name string) (int32, bool) {
 // findNumberedPhotos returns the numbered photos in the order of their numbers.
 func (r *clockResolver) findNumberedPhotos() (all []numberedPhoto) {
 	for i := range r.items {
-		if item := &r.items[i]; item.hasOwnLocalTime() && item.primaryFile().resolve().kind != filetype.VideoClip {
+		if item := &r.items[i]; item.hasOwnLocalTime() && !item.isDJIVideo() && item.primaryFile().resolve().kind != filetype.VideoClip {
 			if number, ok := fileNumber(item.fileName()); ok {
 				all = append(all, numberedPhoto{number, int32(i)})
 			}
