@@ -28,16 +28,16 @@ type conflicts map[string][]space.Info
 
 // findConflicts returns the conflicts among all entries of a folder. It leaves out photos and videos,
 // because two of those with the same name are usually not versions of each other.
-func findConflicts(entries []space.Info) conflicts {
+func findConflicts(entries []*space.Info) conflicts {
 	found := conflicts{}
 	for _, entry := range entries {
-		if name := originalName(entry.Name); name != entry.Name && canConflict(entry) {
-			found[name] = append(found[name], entry)
+		if name := originalName(entry.Name); name != entry.Name && canConflict(*entry) {
+			found[name] = append(found[name], *entry)
 		}
 	}
 	for _, entry := range entries {
-		if copies, ok := found[entry.Name]; ok && canConflict(entry) {
-			found[entry.Name] = slices.Insert(copies, 0, entry)
+		if copies, ok := found[entry.Name]; ok && canConflict(*entry) {
+			found[entry.Name] = slices.Insert(copies, 0, *entry)
 		}
 	}
 	for name, files := range found {
@@ -63,8 +63,8 @@ func (p pathRequest) listOtherVersions(file space.Info) (rows []entryRow) {
 	}
 	folder := p
 	folder.path, _ = space.Split(file.Path)
-	entries, _ := p.listingCache.get(folder, sortByName)
-	for _, other := range findConflicts(entries)[originalName(file.Name)] {
+	listed, _ := p.listingCache.get(folder, sortByName)
+	for _, other := range listed.conflicts[originalName(file.Name)] {
 		if other.Name != file.Name {
 			rows = append(rows, p.newEntryRow(other, false))
 		}

@@ -28,7 +28,7 @@ func TestFindConflicts(t *testing.T) {
 		}
 	}
 	got := map[string][]string{}
-	for name, files := range findConflicts(entries) {
+	for name, files := range findConflicts(pointersTo(entries)) {
 		for _, file := range files {
 			got[name] = append(got[name], file.Name)
 		}

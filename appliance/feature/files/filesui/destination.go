@@ -92,7 +92,7 @@ func (p pathRequest) handleFolderBrowser(f *page.Form) error {
 	}
 	if params.Get("do") == "browse" {
 		if created, ok := dest.createFolder(f); ok {
-			p.listingCache.clear()
+			p.listingCache.invalidate()
 			p.Redirect(b.url(dest.spaceName, space.Join(dest.path, created.Info.Name)))
 			return nil
 		}
@@ -136,13 +136,20 @@ func (p pathRequest) isSameFolder(o pathRequest) bool {
 // listFolders returns the folders in dest that can receive the selection. At the top of the user's
 // own files, they include the shared folders to which the user may add.
 func (b folderBrowser) listFolders(dest pathRequest) (rows []entryRow, _ error) {
-	entries, err := dest.listingCache.get(dest, sortByName)
+	listed, err := dest.listingCache.get(dest, sortByName)
 	if err != nil {
 		return nil, err
 	}
-	folders := slices.DeleteFunc(slices.Clone(entries), func(info space.Info) bool {
-		return !info.IsDir || dest.isSameFolder(b.source) && slices.Contains(b.names, info.Name) || dest.checkNotCalendarData(info.Path) != nil
-	})
+	var folders []space.Info
+	for _, info := range listed.entries {
+		if !info.IsDir {
+			continue
+		}
+		isSelected := dest.isSameFolder(b.source) && slices.Contains(b.names, info.Name)
+		if !isSelected && dest.checkNotCalendarData(info.Path) == nil {
+			folders = append(folders, *info)
+		}
+	}
 	labeller := dest.newRowLabeller(listing{entries: folders}, 0, len(folders), true)
 	for i, info := range folders {
 		row := entryRow{DisplayName: collation.DisplayName(info.Name), PageURL: b.url(dest.spaceName, info.Path)}

@@ -94,6 +94,7 @@ type Pages struct {
 	listingCache  *listingCache
 	zipServer     zipstream.Server
 	folderSizes   *folderSizeCache
+	fileTables    fileTables
 	recentCache   *recent.Cache[listing]
 	ownGrants     *recent.Cache[*audience.Grants]
 	copyIndexes   *recent.Cache[album.CopyIndex]
@@ -119,8 +120,9 @@ func New(cfg Config) *Pages {
 	return &Pages{
 		cfg:           cfg,
 		uploadManager: cfg.UploadManager,
-		listingCache:  &listingCache{cfg.MonotonicNow, lru.New[listingKey, cachedListing](maxCachedEntries)},
+		listingCache:  &listingCache{now: cfg.MonotonicNow, listings: lru.New[listingKey, cachedListing](maxCachedEntries)},
 		folderSizes:   &folderSizeCache{now: cfg.MonotonicNow, sizes: lru.New[folderKey, folderSize](maxCachedFolderSizes)},
+		fileTables:    newFileTables(),
 		recentCache:   recent.NewCache[listing](cfg.MonotonicNow, time.Minute, 20),
 		copyIndexes:   recent.NewCache[album.CopyIndex](cfg.MonotonicNow, time.Minute, 0),
 		ownGrants:     recent.NewCache[*audience.Grants](cfg.MonotonicNow, ownGrantsMaxAge, 20),
@@ -200,7 +202,7 @@ func (p *Pages) wrapHandler(fn func(*pageRequest) error) page.Handler {
 
 // clearCaches makes the next pages show a change that the user has just made.
 func (r *pageRequest) clearCaches() {
-	r.listingCache.clear()
+	r.listingCache.invalidate()
 	r.recentCache.InvalidateUser(r.UserSession.Account)
 }
 

@@ -35,6 +35,17 @@ func (o sortOrder) labelKey() string {
 	return map[sortOrder]string{sortByName: "files.by.name", sortByTime: "files.by.new", sortBySize: "files.by.size"}[o]
 }
 
+// valueOf returns what orders the entries of a group before their names do. Larger values come first.
+func (o sortOrder) valueOf(entry space.Info) int64 {
+	switch {
+	case o == sortByTime && !entry.IsDir:
+		return modTimeOrCreated(entry).UnixMilli()
+	case o == sortBySize:
+		return entry.Size
+	}
+	return 0
+}
+
 // requestedSortOrder returns the sort order that the URL requests, or else the order used last time.
 func (p pathRequest) requestedSortOrder() sortOrder {
 	return rememberedChoice(p, "by", cookie.SortOrderName, allSortOrders())
@@ -63,9 +74,14 @@ func rememberedChoice[T ~string](p pathRequest, param, cookieName string, choice
 	return requested
 }
 
-// sortListing sorts a directory listing: folders first, then files, then the junk files that
-// operating systems and programs leave behind.
-func sortListing(list []space.Info, by sortOrder) { copy(list, reorder(list, sortedIndexes(list, by))) }
+// pointersTo returns the addresses of the elements of list.
+func pointersTo[T any](list []T) []*T {
+	pointers := make([]*T, len(list))
+	for i := range list {
+		pointers[i] = &list[i]
+	}
+	return pointers
+}
 
 // reorder returns the elements of list at the given indexes.
 func reorder[T any](list []T, indexes []int) []T {
@@ -76,7 +92,8 @@ func reorder[T any](list []T, indexes []int) []T {
 	return sorted
 }
 
-// sortedIndexes returns the indexes of list in the order that [sortListing] describes.
+// sortedIndexes returns the indexes of list in the order of a listing: folders first, then files, then
+// the junk files that operating systems and programs leave behind.
 func sortedIndexes(list []space.Info, by sortOrder) []int {
 	type sortKey struct {
 		group            int
@@ -89,20 +106,17 @@ func sortedIndexes(list []space.Info, by sortOrder) []int {
 	for i, info := range list {
 		from := len(nameKeys)
 		nameKeys = collation.AppendSortKey(nameKeys, info.Name)
-		ranks[i] = sortKey{group: sortGroup(info), nameFrom: from, nameTo: len(nameKeys), originalIndex: i}
-		switch {
-		case by == sortByTime && !info.IsDir:
-			ranks[i].value = modTimeOrCreated(info).UnixMilli()
-		case by == sortBySize:
-			ranks[i].value = info.Size
-		}
+		ranks[i] = sortKey{group: sortGroup(info), value: by.valueOf(info), nameFrom: from, nameTo: len(nameKeys), originalIndex: i}
 	}
 	slices.SortFunc(ranks, func(a, b sortKey) int {
 		if order := cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(b.value, a.value)); order != 0 {
 			return order
 		}
 		byName := bytes.Compare(nameKeys[a.nameFrom:a.nameTo], nameKeys[b.nameFrom:b.nameTo])
-		return cmp.Or(byName, cmp.Compare(a.originalIndex, b.originalIndex))
+		if byName != 0 {
+			return byName
+		}
+		return cmp.Or(strings.Compare(list[a.originalIndex].Name, list[b.originalIndex].Name), cmp.Compare(a.originalIndex, b.originalIndex))
 	})
 	indexes := make([]int, len(ranks))
 	for i, r := range ranks {
@@ -230,8 +244,11 @@ func (p pathRequest) buildListingBody() (listingBody, error) {
 		body.LayoutURL = p.listingURLWith("layout", layoutList)
 	}
 	by := p.requestedSortOrder()
-	found, err := p.listOrSearch(body.SearchQuery, by)
-	list := found.entries
+	found, folder, err := p.listOrSearch(body.SearchQuery, by)
+	list := folder.entries
+	if !isFolder {
+		list = pointersTo(found.entries)
+	}
 	if err == nil && p.isPersonalSpace() {
 		body.MatchingAlbums, err = p.SearchAlbums(p.Request, body.SearchQuery)
 	}
@@ -245,21 +262,24 @@ func (p pathRequest) buildListingBody() (listingBody, error) {
 	offset := body.offset
 	body.MayHaveMoreResults = found.mayHaveMore && offset+rowsPerPage >= len(list)
 	body.SearchWarning, body.HasEntriesBesidesSharedFolders = found.warning, len(list) > 0
-	shown := slices.Clone(list[offset:min(offset+rowsPerPage, len(list))])
-	var inConflict conflicts
+	var shown []space.Info
+	for _, info := range list[offset:min(offset+rowsPerPage, len(list))] {
+		shown = append(shown, *info)
+	}
+	first, inConflict := offset, folder.conflicts // first is the index of the first shown entry in found
 	if isFolder {
+		found, first = listing{entries: slices.Clone(shown)}, 0
 		p.folderSizes.fill(p, shown)
-		inConflict = findConflicts(list)
 		body.ConflictText = p.describeConflicts(inConflict)
 	}
 	if body.Album != nil || slices.ContainsFunc(shown, func(i space.Info) bool { return i.Size == unknownSize }) {
 		body.LiveUpdateURL = p.liveListingURL(by, layout)
 	}
 	body.Entries = make([]entryRow, 0, len(shown))
-	labeller := p.newRowLabeller(found, offset, len(shown), isFolder)
+	labeller := p.newRowLabeller(found, first, len(shown), isFolder)
 	body.SharedWith = labeller.describeFolder()
 	for i, info := range shown {
-		l := p.newListingRow(found, offset+i)
+		l := p.newListingRow(found, first+i)
 		l.HasConflict = inConflict.includes(info)
 		l.IsLost = body.Replication.lostNodes[info.NodeID]
 		if isFolder {
@@ -274,7 +294,7 @@ func (p pathRequest) buildListingBody() (listingBody, error) {
 		if body.IsGrid {
 			l.enlargeThumbnail()
 		}
-		labeller.label(&l, found, offset+i)
+		labeller.label(&l, found, first+i)
 		if sortGroup(info) == 2 {
 			body.JunkEntries = append(body.JunkEntries, l)
 		} else {
@@ -307,31 +327,32 @@ func (p pathRequest) liveListingURL(by sortOrder, layout string) string {
 	return p.urlFor("/live/files", p.path) + "?" + params.Encode()
 }
 
-// listOrSearch returns the entries of the folder or of the requested view, or the search results if
-// query is not empty.
-func (p pathRequest) listOrSearch(query string, by sortOrder) (listing, error) {
+// listOrSearch returns the search results if query is not empty, or the entries of the requested view.
+// For any other request, it returns the folder instead.
+func (p pathRequest) listOrSearch(query string, by sortOrder) (found listing, folder sortedFolder, err error) {
 	switch view := p.requestedView(); {
 	case query != "":
-		return p.search(query, by)
+		found, err = p.search(query, by)
 	case view == viewRecent:
-		return p.listRecent()
+		found, err = p.listRecent()
 	case view == viewStarred:
-		return p.listStarred(by)
+		found, err = p.listStarred(by)
+	default:
+		folder, err = p.listingCache.get(p, by)
 	}
-	entries, err := p.listingCache.get(p, by)
-	return listing{entries: entries}, err
+	return found, folder, err
 }
 
 // paginate returns the requested page of a listing. The request selects a page by its number or by
 // the name of an entry on it.
-func (p pathRequest) paginate(list []space.Info, isSelecting bool) pagination {
+func (p pathRequest) paginate(list []*space.Info, isSelecting bool) pagination {
 	params, current := p.R.URL.Query(), p.requestedPage()
 	name := params.Get("at")
 	if isSelecting && !params.Has("page") {
 		name = params.Get("pick")
 	}
 	if name != "" {
-		if i := slices.IndexFunc(list, func(i space.Info) bool { return i.Name == name }); i >= 0 {
+		if i := slices.IndexFunc(list, func(i *space.Info) bool { return i.Name == name }); i >= 0 {
 			current = i / rowsPerPage
 		}
 	}

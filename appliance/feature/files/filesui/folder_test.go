@@ -186,7 +186,7 @@ func BenchmarkFolder(b *testing.B) {
 	for _, by := range allSortOrders() {
 		b.Run(string(by), func(b *testing.B) {
 			for b.Loop() {
-				sortListing(append([]space.Info(nil), list...), by)
+				newSortedFolder(pointersTo(list), sortedIndexes(list, by), space.Cursor{})
 			}
 		})
 	}

@@ -1,10 +1,8 @@
 package filesui
 
 import (
-	"cmp"
-	"container/heap"
 	"context"
-	"slices"
+	"iter"
 
 	"redhen/appliance/files/photolib"
 	"redhen/appliance/files/space"
@@ -25,64 +23,50 @@ type storageScan struct {
 	duplicateCount           int // photos that are stored at more than one path
 }
 
-// fileGroup counts files of one kind, and remembers the largest.
+func newStorageScan() storageScan {
+	empty := fileGroup{ranking: ranking{limit: maxLargestFiles}}
+	return storageScan{all: empty, videos: empty, screenshots: empty}
+}
+
+// fileGroup counts files of one kind, and ranks them by size.
 type fileGroup struct {
-	count   int
-	bytes   int64
-	largest sizeHeap
+	ranking
+	bytes int64
 }
 
-type sizedNode struct {
-	node catalog.NodeID
-	size int64
-}
-
-func (g *fileGroup) add(file space.Info) {
-	g.count++
-	g.bytes += file.Size
-	switch {
-	case len(g.largest) < maxLargestFiles:
-		heap.Push(&g.largest, sizedNode{file.NodeID, file.Size})
-	case file.Size > g.largest[0].size:
-		g.largest[0] = sizedNode{file.NodeID, file.Size}
-		heap.Fix(&g.largest, 0)
-	}
+func (g *fileGroup) add(dir *tableFolder, file *tableFile) {
+	g.bytes += file.size
+	g.ranking.add(file.size, dir, file)
 }
 
 // largestNodes returns the largest files, beginning with the largest.
 func (g *fileGroup) largestNodes() (nodes []catalog.NodeID) {
-	bySize := func(a, b sizedNode) int { return cmp.Compare(b.size, a.size) }
-	for _, file := range slices.SortedStableFunc(slices.Values(g.largest), bySize) {
+	for _, file := range g.top {
 		nodes = append(nodes, file.node)
 	}
 	return nodes
 }
 
 func (g *fileGroup) largestBytes() (sum int64) {
-	for _, file := range g.largest {
-		sum += file.size
+	for _, file := range g.top {
+		sum += file.value
 	}
 	return sum
 }
 
-// sizeHeap implements [heap.Interface]. Its first element is the smallest file.
-type sizeHeap []sizedNode
+// pathSet holds the names of some files, by the paths of their folders.
+type pathSet map[string][]string
 
-func (h sizeHeap) Len() int           { return len(h) }
-func (h sizeHeap) Less(i, j int) bool { return h[i].size < h[j].size }
-func (h sizeHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-func (h *sizeHeap) Push(x any)        { *h = append(*h, x.(sizedNode)) }
-
-func (h *sizeHeap) Pop() any {
-	last := (*h)[len(*h)-1]
-	*h = (*h)[:len(*h)-1]
-	return last
+func (s pathSet) addAll(paths iter.Seq[string]) {
+	for path := range paths {
+		dir, name := space.Split(path)
+		s[dir] = append(s[dir], name)
+	}
 }
 
 // photoFacts is what the photo library knows about the files of a space. The zero value knows nothing.
 type photoFacts struct {
-	timeline    *photolib.Timeline
-	screenshots []*photolib.Timeline
+	timeline *photolib.Timeline
 }
 
 func (p *Pages) loadPhotoFacts(ctx context.Context, fs *space.FS) (photoFacts, error) {
@@ -93,19 +77,6 @@ func (p *Pages) loadPhotoFacts(ctx context.Context, fs *space.FS) (photoFacts, e
 	return photoFacts{timeline: timeline}, err
 }
 
-// findScreenshots looks for screenshots as the search of Photos does, and also in the archive and
-// outside the photo library.
-func (f *photoFacts) findScreenshots() {
-	for _, photos := range []*photolib.Timeline{f.timeline, f.timeline.Outside()} {
-		if photos == nil {
-			continue
-		}
-		for _, section := range []photometa.Visibility{photometa.Visible, photometa.Archived} {
-			f.screenshots = append(f.screenshots, photos.Section(section).Where(photolib.Filter{SearchText: photometa.ScreenshotKeyword}))
-		}
-	}
-}
-
 // isHidden reports whether a file is a hidden photo, or belongs to one, as its copies and its video do.
 func (f *photoFacts) isHidden(file space.Info) bool {
 	if visibility.IsConcealed(file.Props) {
@@ -114,41 +85,52 @@ func (f *photoFacts) isHidden(file space.Info) bool {
 	return f.timeline != nil && f.timeline.VisibilityOf(file.Path) == photometa.Hidden
 }
 
-func (f *photoFacts) isScreenshot(file space.Info) bool {
-	return slices.ContainsFunc(f.screenshots, func(found *photolib.Timeline) bool {
-		_, ok := found.IndexOf(file.Path)
-		return ok
-	})
-}
-
-// scanStorage reads the names and sizes of all files of a user's own space.
-func (p *Pages) scanStorage(ctx context.Context, fs *space.FS) (scan storageScan, _ error) {
+// scanStorage goes through the names and sizes of all files of a user's own space.
+func (p *Pages) scanStorage(ctx context.Context, fs *space.FS) (storageScan, error) {
+	scan := newStorageScan()
 	photos, err := p.loadPhotoFacts(ctx, fs)
 	if err != nil {
 		return scan, err
 	}
+	hidden, screenshots := pathSet{}, pathSet{}
 	if photos.timeline != nil {
-		photos.findScreenshots()
-		duplicates, _ := photos.timeline.Duplicates()
-		scan.duplicateCount = len(duplicates)
-	}
-	err = fs.WalkFiles(ctx, "/", func(file space.Info) {
-		if !photos.isHidden(file) && !isInCalendarFolder(file.Path) {
-			scan.add(file, &photos)
+		hidden.addAll(photos.timeline.HiddenPaths())
+		screenshots.addAll(photos.timeline.ScreenshotPaths())
+		if outside := photos.timeline.Outside(); outside != nil {
+			screenshots.addAll(outside.ScreenshotPaths())
 		}
+		scan.duplicateCount = photos.timeline.DuplicateCount(photometa.Visible)
+	}
+	err = p.fileTables.read(ctx, fs, func(root *tableFolder) {
+		root.walk(func(dir *tableFolder) bool {
+			if isInCalendarFolder(dir.path) {
+				return false
+			}
+			scan.addFolder(dir, dir.mark(hidden[dir.path]), dir.mark(screenshots[dir.path]))
+			return true
+		})
 	})
+	scan.all.trim()
+	scan.videos.trim()
+	scan.screenshots.trim()
 	return scan, err
 }
 
-func (s *storageScan) add(file space.Info, photos *photoFacts) {
-	s.all.add(file)
-	switch kind, _ := filetype.FromName(file.Name); kind.Category {
-	case filetype.Video:
-		s.videos.add(file)
-	case filetype.Image:
-		s.photoBytes += file.Size
-		if photos.isScreenshot(file) {
-			s.screenshots.add(file)
+// addFolder adds the files directly in a folder. The lists have an element for each file.
+func (s *storageScan) addFolder(dir *tableFolder, isHidden, isScreenshot []bool) {
+	for i, file := range dir.files {
+		if file.isHidden || isHidden[i] {
+			continue
+		}
+		s.all.add(dir, file)
+		switch file.category {
+		case filetype.Video:
+			s.videos.add(dir, file)
+		case filetype.Image:
+			s.photoBytes += file.size
+			if isScreenshot[i] {
+				s.screenshots.add(dir, file)
+			}
 		}
 	}
 }

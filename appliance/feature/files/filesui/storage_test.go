@@ -22,20 +22,21 @@ import (
 
 func TestFileGroup_KeepsOnlyTheLargestOfAMillion(t *testing.T) {
 	const count = 1_000_000
-	var group fileGroup
+	group := newStorageScan().all
 	for i := range int64(count) {
 		size := i * 7919 % count // each size once, in scattered order
-		group.add(space.Info{Size: size, NodeID: catalog.NodeID{byte(count - 1 - size)}})
+		group.add(&tableFolder{}, &tableFile{size: size, node: catalog.NodeID{byte(count - 1 - size)}})
 	}
-	if group.count != count || group.bytes != count*(count-1)/2 || cap(group.largest) > 2*maxLargestFiles {
-		t.Errorf("counted %d files of %d bytes, and holds %d", group.count, group.bytes, cap(group.largest))
+	group.trim()
+	if group.count != count || group.bytes != count*(count-1)/2 || cap(group.top) > 4*maxLargestFiles {
+		t.Errorf("counted %d files of %d bytes, and holds %d", group.count, group.bytes, cap(group.top))
 	}
 	for rank, node := range group.largestNodes() {
 		if int(node[0]) != rank {
 			t.Fatalf("the file of rank %d is at position %d", node[0], rank)
 		}
 	}
-	if smallest := group.largest[0].size; smallest != count-maxLargestFiles {
+	if smallest := group.top[maxLargestFiles-1].value; smallest != count-maxLargestFiles {
 		t.Errorf("the smallest file that is kept has %d bytes", smallest)
 	}
 }

@@ -106,6 +106,6 @@ func (p pathRequest) respondViaTarget(u *uploadSummary) error {
 	if !u.isEmpty() {
 		a.Message = u.flashMessage(p)
 	}
-	p.listingCache.clear()
+	p.listingCache.invalidate()
 	return p.uploadTarget.Respond(p.Request, a)
 }

@@ -94,7 +94,7 @@ func (p pathRequest) handleStar(on bool) error {
 func (p pathRequest) listRecent() (listing, error) {
 	ctx, cancel := context.WithTimeout(p.R.Context(), recentWait)
 	defer cancel()
-	found, err := p.recentCache.GetOrLoad(ctx, p.fs, loadRecent)
+	found, err := p.recentCache.GetOrLoad(ctx, p.fs, p.loadOwnRecent)
 	if err != nil && ctx.Err() != nil {
 		return listing{warning: p.Translate("files.view.recent.slow")}, nil
 	}
@@ -119,18 +119,70 @@ func loadRecent(ctx context.Context, fs *space.FS) (found listing, _ error) {
 		}
 		for _, info := range entries {
 			switch {
-			case info.Name[0] == '.' || filetype.IsSystemFile(info.Name) || visibility.SectionOf(info.Props) != photometa.Visible:
-			case info.Path == "/"+space.CalendarsFolder || info.Path == "/"+space.ContactsFolder:
+			case !mayBeRecent(info):
 			case info.IsDir:
 				dirs = append(dirs, info.Path)
 			default:
-				if info.CreatedAt.After(info.ModTime) {
-					info.ModTime = info.CreatedAt
-				}
+				info.ModTime = lastChange(info)
 				if found.entries = append(found.entries, info); len(found.entries) > 10*maxRecentDocuments {
 					keepNewest(&found)
 				}
 			}
+		}
+	}
+	keepNewest(&found)
+	return found, nil
+}
+
+// mayBeRecent reports whether Recent lists a file, or looks into a folder.
+func mayBeRecent(info space.Info) bool {
+	if info.Name[0] == '.' || filetype.IsSystemFile(info.Name) || visibility.SectionOf(info.Props) != photometa.Visible {
+		return false
+	}
+	return info.Path != "/"+space.CalendarsFolder && info.Path != "/"+space.ContactsFolder
+}
+
+// lastChange returns when a file was added or modified, whichever is later.
+func lastChange(info space.Info) time.Time {
+	if info.CreatedAt.After(info.ModTime) {
+		return info.CreatedAt
+	}
+	return info.ModTime
+}
+
+// loadOwnRecent is like loadRecent for the user's own space, but reads only what has changed.
+func (p *Pages) loadOwnRecent(ctx context.Context, fs *space.FS) (found listing, _ error) {
+	documents, photos := ranking{limit: maxRecentDocuments}, ranking{limit: maxRecentPhotos}
+	rank := func(dir *tableFolder) bool {
+		for i := len(dir.files) - 1; dir.isRecent && i >= 0; i-- { // the last files tend to be the newest
+			switch file := dir.files[i]; {
+			case !file.isRecent:
+			case file.isPhoto:
+				photos.add(file.changedAt, dir, file)
+			default:
+				documents.add(file.changedAt, dir, file)
+			}
+		}
+		return dir.isRecent
+	}
+	if err := p.fileTables.read(ctx, fs, func(root *tableFolder) { root.walk(rank) }); err != nil {
+		return found, err
+	}
+	documents.trim()
+	photos.trim()
+	found.mayHaveMore = documents.count > documents.limit || photos.count > photos.limit
+	results, errs := space.WriteConcurrently(append(documents.top, photos.top...), func(file rankedFile) (r space.WriteResult, err error) {
+		r.Info, err = fs.Stat(ctx, space.Join(file.dir, file.name)) // each may take a round trip to another house
+		return r, err
+	})
+	for i, result := range results {
+		switch info := result.Info; {
+		case isConcurrentChange(errs[i]):
+		case errs[i] != nil:
+			return found, errs[i]
+		case !info.IsDir && mayBeRecent(info):
+			info.ModTime = lastChange(info)
+			found.entries = append(found.entries, info)
 		}
 	}
 	keepNewest(&found)

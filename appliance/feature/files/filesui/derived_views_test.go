@@ -1,0 +1,76 @@
+package filesui
+
+import (
+	"context"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"testing"
+
+	"redhen/appliance/files/photolib"
+	"redhen/appliance/files/space"
+	"redhen/appliance/files/space/spacetest"
+	"redhen/appliance/media/photometa"
+	"redhen/provision/testtier/testkit"
+	"redhen/raftnode/fsm/catalog"
+)
+
+// withoutVideos is a filtered view of a space. Its directories have the digests of the whole space.
+type withoutVideos struct{ space.Store }
+
+func (s withoutVideos) List(ctx context.Context, path, from string, limit int) ([]catalog.Entry, error) {
+	list, err := s.Store.List(ctx, path, from, limit)
+	return slices.DeleteFunc(list, func(e catalog.Entry) bool { return e.Name == "2.mp4" }), err
+}
+
+func TestDerivedViews_EqualTheirRebuildsAfterRandomChanges(t *testing.T) {
+	newPages := func() *Pages {
+		return &Pages{cfg: Config{PhotoLibrary: photolib.New(photolib.Config{})}, fileTables: newFileTables()}
+	}
+	sortedPaths := func(l listing) (paths []string) {
+		for _, info := range l.entries {
+			paths = append(paths, info.Path+" "+info.ModTime.String())
+		}
+		slices.Sort(paths)
+		return paths
+	}
+	for seed := range uint64(3) {
+		r := &spacetest.RandomChanges{
+			T:       t,
+			Store:   spacetest.New(t),
+			Rand:    rand.New(rand.NewPCG(seed, 0)),
+			Folders: []string{"/", "/", "/a", "/a/Screenshots", "/.cache", "/Calendars"},
+			Names:   []string{"1.jpg", "01.jpg", "1.JPG", "2.mp4", "a.txt", "a (kept at Oak Street, 12 Nov).txt", "Thumbs.db"},
+			Props:   []spacetest.Prop{{Name: photometa.VisibilityProp, Value: "hidden"}, {Name: photometa.CaptionProp, Value: "screenshot"}},
+		}
+		ctx, fs := t.Context(), space.New(space.Config{Store: r.Store, Account: "ada"})
+		whole, otherFS := fs, space.New(space.Config{Store: withoutVideos{r.Store}, Account: "ada"})
+		fillSizes := func(list []space.Info) {
+			for i := range list {
+				list[i].Size = testkit.Value(fs.Size(ctx, list[i].Path))
+			}
+		}
+		pages, folders := newPages(), map[sortOrder]sortedFolder{}
+		for step := range 250 {
+			r.Next()
+			if step%50 == 40 || step%50 == 45 { // the user opens the same folders with fewer rights, or gets them back
+				fs, otherFS = otherFS, fs
+			}
+			wantEqual := func(view string, got, want any) {
+				if !reflect.DeepEqual(got, want) {
+					t.Fatalf("seed %d, step %d: %s is\n%+v, want\n%+v", seed, step, view, got, want)
+				}
+			}
+			by := allSortOrders()[r.Rand.IntN(3)]
+			folders[by] = testkit.Value(folders[by].update(ctx, fs, "/", by, fillSizes))
+			rebuilt := testkit.Value(sortedFolder{}.update(ctx, fs, "/", by, fillSizes))
+			if !slices.EqualFunc(folders[by].entries, rebuilt.entries, func(a, b *space.Info) bool { return reflect.DeepEqual(a, b) }) {
+				t.Fatalf("seed %d, step %d: the listing by %s differs from its rebuild", seed, step, by)
+			}
+			wantEqual("the number of conflicts", len(folders[by].conflicts), len(rebuilt.conflicts))
+			wantEqual("the conflict", folders[by].conflicts["a.txt"], rebuilt.conflicts["a.txt"])
+			wantEqual("Storage", testkit.Value(pages.scanStorage(ctx, whole)), testkit.Value(newPages().scanStorage(ctx, whole)))
+			wantEqual("Recent", sortedPaths(testkit.Value(pages.loadOwnRecent(ctx, fs))), sortedPaths(testkit.Value(loadRecent(ctx, fs))))
+		}
+	}
+}
