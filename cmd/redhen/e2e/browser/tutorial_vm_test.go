@@ -166,7 +166,7 @@ func (sh tutorialShell) showConsolesAfterFailure() {
 		return
 	}
 	const shownBytes = 8 << 10
-	for _, name := range testkit.Value(filepath.Glob(filepath.Join(sh.source, "out/vm/house*/*.log"))) {
+	for _, name := range testkit.Value(filepath.Glob(filepath.Join(sh.source, "out/vm/house*/console"))) {
 		output := testkit.Value(os.ReadFile(name))
 		sh.t.Logf("%s ends:\n%s", name, output[max(0, len(output)-shownBytes):])
 	}
