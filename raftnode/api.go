@@ -296,6 +296,13 @@ func (n *Node) ViewStateCopy(ctx context.Context, shard ident.ShardID, fn func(k
 	return n.spaces.viewStateCopy(ctx, n.stateTransfer, shard, fn)
 }
 
+// ViewState is like [Node.ViewStateCopy], but reads a local replica in place and then writes nothing
+// to disk. fn must neither call the node nor wait for the network or another disk, because the replica
+// cannot be closed or replaced, and its file cannot reuse pages, until fn returns.
+func (n *Node) ViewState(ctx context.Context, shard ident.ShardID, fn func(kv.Reader) error) error {
+	return n.spaces.viewState(ctx, n.stateTransfer, shard, fn)
+}
+
 // ReadChunk returns a chunk of a space, which the caller owns. A chunk from another box is not stored.
 // The error is [chunk.ErrMissing] if no box that is online has it. Other errors may be temporary.
 func (n *Node) ReadChunk(ctx context.Context, space ident.ShardID, h chunk.Hash) ([]byte, error) {

@@ -23,20 +23,30 @@ var ErrNoState = errors.New("the space has no state")
 // copyBarrierTimeout is how long a copy of a state waits for the latest writes of other houses.
 const copyBarrierTimeout = 5 * time.Second
 
+// viewState implements [Node.ViewState].
+func (sr *spaceRegistry) viewState(ctx context.Context, transfer *stateTransfer, shard ident.ShardID, fn func(kv.Reader) error) error {
+	rep := sr.intactReplica(transfer.core, shard)
+	if rep == nil {
+		return sr.viewStateCopy(ctx, transfer, shard, fn)
+	}
+	pending := sr.awaitLatestWrites(ctx, rep)
+	return rep.StateStore.ViewVerified(withPendingWrites(pending, fn))
+}
+
 // viewStateCopy implements [Node.ViewStateCopy].
 func (sr *spaceRegistry) viewStateCopy(ctx context.Context, transfer *stateTransfer, shard ident.ShardID, fn func(kv.Reader) error) error {
 	core := transfer.core
 	path := core.replicaDir.ShardPath(shard, statedir.SuffixDB+statedir.SuffixSnapshot+rand.Text()) // a startup removes such files
 	defer os.Remove(path)
-	rep := core.replicas.get(shard)
 	var pending []catalog.Write
-	if shard != ident.CircleShard {
-		rep, pending = sr.Space(shard).localReplica(), sr.Space(shard).outbox.VisibleWrites()
-	}
 	var err error
-	if rep != nil && rep.failure() == nil && rep.salvagedState == nil {
-		pending, err = sr.copyLocalState(ctx, rep, path)
+	if rep := sr.intactReplica(core, shard); rep != nil {
+		pending = sr.awaitLatestWrites(ctx, rep)
+		_, err = rep.StateStore.WriteSnapshot(path)
 	} else {
+		if shard != ident.CircleShard {
+			pending = sr.Space(shard).outbox.VisibleWrites()
+		}
 		err = transfer.fetchNewestState(ctx, shard, path)
 	}
 	if err != nil {
@@ -47,29 +57,46 @@ func (sr *spaceRegistry) viewStateCopy(ctx context.Context, transfer *stateTrans
 		return err
 	}
 	defer state.Close()
-	return state.ViewWithPosition(func(r kv.Reader, index, term uint64) error {
+	return state.ViewWithPosition(withPendingWrites(pending, fn))
+}
+
+// intactReplica returns the local replica of a shard, or nil if there is none that a backup can use.
+func (sr *spaceRegistry) intactReplica(core *nodeCore, shard ident.ShardID) *replica {
+	rep := core.replicas.get(shard)
+	if shard != ident.CircleShard {
+		rep = sr.Space(shard).localReplica()
+	}
+	if rep == nil || rep.failure() != nil || rep.salvagedState != nil {
+		return nil
+	}
+	return rep
+}
+
+// awaitLatestWrites lets a local replica catch up, and returns the writes that local readers see on
+// top of its state.
+func (sr *spaceRegistry) awaitLatestWrites(ctx context.Context, rep *replica) (pending []catalog.Write) {
+	if !rep.isPartitioned() {
+		ctx, cancel := context.WithTimeout(ctx, copyBarrierTimeout)
+		defer cancel()
+		_ = sr.loop.readBarrier(ctx, rep.Shard) // a state that lags is better than none
+	}
+	if rep.Shard == ident.CircleShard {
+		return nil
+	}
+	return rep.pendingLayersWith(sr.Space(rep.Shard).outbox.VisibleWrites()).writes()
+}
+
+// withPendingWrites returns a function that adds the pending writes and a [confstate.CopyPosition] to
+// a state, and passes the result to fn.
+func withPendingWrites(pending []catalog.Write, fn func(kv.Reader) error) func(r kv.Reader, index, term uint64) error {
+	return func(r kv.Reader, index, term uint64) error {
 		layer := kv.NewLayer(r)
 		if _, err := applyToLayer(layer, nil, index, pending); err != nil {
 			return err
 		}
 		confstate.CopyPosition{Index: index, Term: term, PendingWrites: uint64(len(pending))}.Write(layer)
 		return fn(layer)
-	})
-}
-
-// copyLocalState writes the state of a local replica to path, and returns the writes that local
-// readers see on top of it.
-func (sr *spaceRegistry) copyLocalState(ctx context.Context, rep *replica, path string) (pending []catalog.Write, err error) {
-	if !rep.isPartitioned() {
-		ctx, cancel := context.WithTimeout(ctx, copyBarrierTimeout)
-		defer cancel()
-		_ = sr.loop.readBarrier(ctx, rep.Shard) // a state that lags is better than none
 	}
-	if rep.Shard != ident.CircleShard {
-		pending = rep.pendingLayersWith(sr.Space(rep.Shard).outbox.VisibleWrites()).writes()
-	}
-	_, err = rep.StateStore.WriteSnapshot(path)
-	return pending, err
 }
 
 // fetchNewestState downloads the current state of a shard from the nearest box that offers it.

@@ -21,7 +21,15 @@ import (
 func (f spaceFixture) checkStateCopy(box string, want ...[]byte) {
 	f.Helper()
 	node, count := f.circle.Box(box).Node, 0
+	var inPlace [32]byte
+	f.must(node.ViewState(f.ctx, f.space, func(r kv.Reader) error {
+		inPlace = kv.HashState(r)
+		return nil
+	}))
 	f.must(node.ViewStateCopy(f.ctx, f.space, func(r kv.Reader) error {
+		if kv.HashState(r) != inPlace {
+			f.Errorf("ViewState and ViewStateCopy differ at %s", box)
+		}
 		for c := range (catalog.View{Reader: r}).RetainedContents() {
 			got, err := node.ReadChunk(f.ctx, f.space, c.Chunks[0])
 			if count++; err != nil || !slices.ContainsFunc(want, func(b []byte) bool { return bytes.Equal(b, got) }) {
@@ -91,6 +99,22 @@ func TestViewStateCopy_IncludesDeferredPhotos(t *testing.T) {
 		}))
 		if count != photos {
 			w.Errorf("the copy has %d of %d photos", count, photos)
+		}
+	})
+}
+
+func TestViewState_WritesNoCopyOfLocalReplica(t *testing.T) {
+	withSpaceFixture(t, "a", 1, func(f spaceFixture) {
+		a := f.circle.Box("a")
+		mustPut(t, f.ctx, a, f.space, "first", randomBytes(1, 20_000))
+		for _, shard := range []ident.ShardID{f.space, ident.CircleShard} {
+			f.must(a.Node.ViewState(f.ctx, shard, func(kv.Reader) error {
+				copies, err := filepath.Glob(filepath.Join(a.Dir(), "shards", "*.db.snapshot-*"))
+				if len(copies) > 0 {
+					t.Errorf("shard %s was copied: %q", shard, copies)
+				}
+				return err
+			}))
 		}
 	})
 }

@@ -375,6 +375,23 @@ func (s *Store) ViewWithPosition(fn func(r Reader, index, term uint64) error) er
 	return fnErr
 }
 
+// ViewVerified is like [Store.ViewWithPosition], but first reads all records and checks the sum of
+// their checksums, as [Store.WriteSnapshot] does. Only that sum reveals a record that is intact but
+// outdated.
+func (s *Store) ViewVerified(fn func(r Reader, index, term uint64) error) error {
+	return s.ViewWithPosition(func(r Reader, index, term uint64) error {
+		want, isKnown := s.ChecksumSumAt(index)
+		var got uint64
+		for key, value := range r.Scan(nil, nil) {
+			got += uint64(recordChecksum(key, value))
+		}
+		if isKnown && got != want {
+			panicCorrupt("sum of the checksums at entry %d", index)
+		}
+		return fn(r, index, term)
+	})
+}
+
 // Flush writes all pending changes and the applied index in one transaction, and returns when they
 // are synced. After [ErrDiskFull] it may be retried. Any other error stops the store permanently.
 func (s *Store) Flush() error {

@@ -266,3 +266,21 @@ func TestPut_EnforcesSizeLimits(t *testing.T) {
 	}
 	mustOpenStore(t, s.path)
 }
+
+func TestViewVerified_DetectsOutdatedRecord(t *testing.T) {
+	s := newTestStore(t)
+	mustApply(t, s, 1, "needle=new", "gone=1")
+	mustFlush(t, s)
+	mustApply(t, s, 2, "pending=1", "gone=2")
+	ignore := func(Reader, uint64, uint64) error { return nil }
+	must(t, s.ViewVerified(ignore))
+
+	file, err := os.ReadFile(s.path)
+	must(t, err)
+	at := bytes.Index(file, withChecksum([]byte("needle"), []byte("new")))
+	overwriteBytes(t, s.path, uint64(at), withChecksum([]byte("needle"), []byte("old"))...)
+	must(t, s.View(func(r Reader) error { HashState(r); return nil }))
+	if err := s.ViewVerified(ignore); !errors.Is(err, ErrDamaged) {
+		t.Errorf("got %v, want ErrDamaged", err)
+	}
+}

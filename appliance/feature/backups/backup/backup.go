@@ -50,7 +50,7 @@ type RaftNode interface {
 	Status(ctx context.Context) (raftnode.Status, error)
 	CircleStatus(ctx context.Context) ([]raftnode.Status, error)
 	Partitioned() bool
-	ViewStateCopy(ctx context.Context, shard ident.ShardID, fn func(kv.Reader) error) error
+	ViewState(ctx context.Context, shard ident.ShardID, fn func(kv.Reader) error) error
 	ReadChunk(ctx context.Context, space ident.ShardID, h chunk.Hash) ([]byte, error)
 	ArchiveBacklog() raftnode.ArchiveBacklog
 	RetryArchive()
@@ -67,7 +67,7 @@ type Config struct {
 	// SenderOf returns the box that has made a snapshot, or "" if that is unknown.
 	SenderOf func(format.Snapshot) ident.BoxID
 	// TempPrefix begins the paths of the files in which checks keep decrypted states, and runs
-	// their lists of contents.
+	// their lists of contents and the pieces that they have yet to send.
 	TempPrefix string
 	// RecycleChunk takes back a buffer that Node.ReadChunk has returned.
 	RecycleChunk func([]byte)

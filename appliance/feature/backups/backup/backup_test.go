@@ -50,7 +50,7 @@ const (
 	day                       = 24 * time.Hour
 )
 
-// fakeBox is a box with one space. Its errors are those that [raftnode.Node.ViewStateCopy] and
+// fakeBox is a box with one space. Its errors are those that [raftnode.Node.ViewState] and
 // [raftnode.Node.ReadChunk] document.
 type fakeBox struct {
 	*circlestatetest.Node
@@ -67,6 +67,7 @@ type fakeBox struct {
 	isDead      func() bool // the box can record nothing any more; may be nil
 
 	awaitedFiles, archiveRetries atomic.Int64
+	openViews                    atomic.Int64 // the calls of ViewState that have not returned
 
 	mu        sync.Mutex // guards the fields below
 	files     map[string]manifest.Content
@@ -154,7 +155,9 @@ func (b *fakeBox) CircleStatus(ctx context.Context) ([]raftnode.Status, error) {
 	return all, err
 }
 
-func (b *fakeBox) ViewStateCopy(_ context.Context, shard ident.ShardID, fn func(kv.Reader) error) error {
+func (b *fakeBox) ViewState(_ context.Context, shard ident.ShardID, fn func(kv.Reader) error) error {
+	b.openViews.Add(1)
+	defer b.openViews.Add(-1)
 	state := kv.NewLayer(kv.EmptyReader{})
 	switch {
 	case shard == ident.CircleShard:
@@ -694,7 +697,7 @@ func BenchmarkPass(b *testing.B) {
 	box, keys, probe := newFakeBox(b), format.NewKeys(), &heapProbe{names: new(format.NameSet)}
 	box.write("file", "f")
 	state := generatedState{count: 1_200_000}
-	_ = box.ViewStateCopy(b.Context(), annaSpace, func(r kv.Reader) error {
+	_ = box.ViewState(b.Context(), annaSpace, func(r kv.Reader) error {
 		for key, value := range r.Scan(nil, nil) {
 			if bytes.Equal(value, wire.MustMarshal(box.files["file"])) {
 				state.table = key[0]

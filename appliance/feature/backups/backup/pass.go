@@ -73,17 +73,22 @@ func (p *pass) save(ctx context.Context) (s format.Snapshot, index format.Index,
 		return s, index, err
 	}
 	index = format.Index{Spaces: map[ident.ShardID]format.Stream{}, Unreadable: map[ident.ShardID][]string{}}
-	err = p.Node.ViewStateCopy(ctx, ident.CircleShard, func(r kv.Reader) (err error) {
+	circle := p.newStagedState()
+	defer circle.close()
+	err = p.Node.ViewState(ctx, ident.CircleShard, func(r kv.Reader) (err error) {
 		v := new(circlestate.StateMachine).View(r)
 		s.Circle, s.CircleName, s.FormatLevel = v.Roster().Circle(), v.Roster().Name(), v.FormatLevel()
 		for _, space := range v.Spaces() { // without those that were purged meanwhile
 			p.addSpace(&s, index, space.ID)
 		}
 		if s.Restore, err = p.RestoreMaterial(r); err == nil {
-			index.Circle, err = p.writer.PutRecords(r.Scan(nil, nil))
+			err = circle.read(ctx, r.Scan(nil, nil), nil)
 		}
 		return cmp.Or(err, v.Err())
 	})
+	if err == nil {
+		index.Circle, err = circle.upload()
+	}
 	s.IsPartitioned = s.IsPartitioned || p.Node.Partitioned()
 	return s, index, err
 }
@@ -107,7 +112,7 @@ func (p *pass) addSpace(s *format.Snapshot, index format.Index, id ident.ShardID
 	if list == nil {
 		return
 	}
-	s.Bytes += list.inlineBytes + p.chunkBytes[id]
+	s.Bytes += list.contents.inlineBytes() + p.chunkBytes[id]
 	if list.state != nil {
 		index.Spaces[id] = list.state
 	}

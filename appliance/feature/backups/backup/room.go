@@ -158,12 +158,20 @@ func (s *Service) estimateUpload(ctx context.Context, target format.Store, keys 
 	}
 	add := keys.ChunkAdder(names)
 	for _, space := range spaces {
-		_ = s.cfg.Node.ViewStateCopy(ctx, space.ID, func(r kv.Reader) error { // the run deals with an offline space
+		var large []manifest.Content                                      // their hash lists may have to come from another box
+		_ = s.cfg.Node.ViewState(ctx, space.ID, func(r kv.Reader) error { // the run deals with an offline space
 			for c := range (catalog.View{Reader: r}).RetainedContents() {
-				size += s.sizeOfNewChunks(ctx, space.ID, c, add)
+				if c.HashListDepth > 0 {
+					large = append(large, c)
+				} else {
+					size += s.sizeOfNewChunks(ctx, space.ID, c, add)
+				}
 			}
 			return nil
 		})
+		for _, c := range large {
+			size += s.sizeOfNewChunks(ctx, space.ID, c, add)
+		}
 	}
 	return size, ctx.Err()
 }

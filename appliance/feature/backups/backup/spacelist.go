@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"iter"
 	"slices"
 	"time"
@@ -34,7 +33,6 @@ type spaceList struct {
 	state       format.Stream // nil if there is none
 	stateChunks []chunk.Hash
 	contents    contentSpool
-	inlineBytes int64 // of the files that are part of the state
 
 	isOffline bool // no online box has the space, so the state is that of an earlier snapshot, if any
 	// missed has the contents that the circle could not read before the state was copied, and unreadable
@@ -48,8 +46,8 @@ type spaceLists map[ident.ShardID]*spaceList
 
 // set replaces a list. A nil list removes it.
 func (l spaceLists) set(id ident.ShardID, list *spaceList) {
-	if old := l[id]; old != nil && old != list {
-		old.contents.close()
+	if old := l[id]; old != nil && (list == nil || list.contents.spool != old.contents.spool) {
+		old.contents.spool.close()
 	}
 	l[id] = list
 	if list == nil {
@@ -78,25 +76,10 @@ func (p *pass) updateList(ctx context.Context, id ident.ShardID) error {
 
 // copyList adds a fresh state of a space to the snapshot, and finds the paths of the missed contents there.
 func (p *pass) copyList(ctx context.Context, id ident.ShardID, missed map[manifest.Fingerprint]bool) error {
-	var list *spaceList
-	read := func(r kv.Reader) (err error) {
-		v := catalog.View{Reader: r}
-		var unreadable []string
-		if len(missed) > 0 {
-			unreadable = v.PathsWithContent(missed)
-		}
-		list, err = p.saveState(r.Scan(nil, nil), func(key []byte) int64 { return modTimeOf(v, key) })
-		if err == nil {
-			list.version = p.versions[id]
-			list.missed = missed
-			list.unreadable = unreadable
-		}
-		return err
-	}
-	err := p.Node.ViewStateCopy(ctx, id, read)
+	list, err := p.saveCurrentState(ctx, id, missed)
 	for round := 1; errors.Is(err, kv.ErrClosed) && round < maxRounds; round++ { // the replica is being replaced, as after a split
 		if err = sleep.For(ctx, time.Second); err == nil {
-			err = p.Node.ViewStateCopy(ctx, id, read)
+			list, err = p.saveCurrentState(ctx, id, missed)
 		}
 	}
 	if isOffline := errors.Is(err, raftnode.ErrPartitioned); isOffline || errors.Is(err, raftnode.ErrNoState) {
@@ -108,6 +91,27 @@ func (p *pass) copyList(ctx context.Context, id ident.ShardID, missed map[manife
 		p.lists.set(id, list)
 	}
 	return err
+}
+
+// saveCurrentState is one attempt of [pass.copyList].
+func (p *pass) saveCurrentState(ctx context.Context, id ident.ShardID, missed map[manifest.Fingerprint]bool) (*spaceList, error) {
+	var unreadable []string
+	list, err := p.saveState(ctx, p.lists[id], func(read stateReader) error {
+		return p.Node.ViewState(ctx, id, func(r kv.Reader) error {
+			v := catalog.View{Reader: r}
+			if len(missed) > 0 {
+				unreadable = v.PathsWithContent(missed)
+			}
+			return read(r.Scan(nil, nil), func(key []byte) int64 { return modTimeOf(v, key) })
+		})
+	})
+	if err != nil {
+		return nil, err
+	}
+	list.version = p.versions[id]
+	list.missed = missed
+	list.unreadable = unreadable
+	return list, nil
 }
 
 // modTimeOf returns the modification time of the file or object with a key. It is 0 for old versions and
@@ -125,37 +129,65 @@ func modTimeOf(v catalog.View, key []byte) int64 {
 	return 0
 }
 
-// saveState adds a state to the snapshot, without its contents. It calls modTime with the key of each
-// content that the target seems to lack.
-func (p *pass) saveState(records iter.Seq2[[]byte, []byte], modTime func(key []byte) int64) (*spaceList, error) {
-	list := &spaceList{contents: contentSpool{tempPrefix: p.TempPrefix}}
-	var spoolErr, err error
-	list.state, list.stateChunks, err = p.writer.PutState(func(yield func(key, value []byte) bool) {
-		for key, value := range records {
-			for c := range (catalog.View{Reader: oneRecord{key: key, value: value}}).RetainedContents() {
-				if len(c.Chunks) == 0 {
-					list.inlineBytes += c.Size
-					continue
-				}
-				var at int64
-				if c.HashListDepth > 0 || !p.writer.IsStored(c.Chunks[len(c.Chunks)-1]) {
-					at = modTime(key)
-				}
-				spoolErr = cmp.Or(spoolErr, list.contents.add(c, at))
+// stateReader reads the records of a state, and never waits for the target. It calls modTime with the key
+// of each content that the target seems to lack.
+type stateReader func(records iter.Seq2[[]byte, []byte], modTime func(key []byte) int64) error
+
+// saveState adds a state to the snapshot, without its contents. open must pass the state to its argument,
+// and the upload begins only after open has returned. old is the space's previous list, or nil. It stays
+// valid, and shares its spool with the result.
+func (p *pass) saveState(ctx context.Context, old *spaceList, open func(stateReader) error) (*spaceList, error) {
+	if old == nil {
+		old = new(spaceList)
+	}
+	contents := newContentsUpdate(old.contents, p.TempPrefix)
+	staged := p.newStagedState()
+	defer staged.close()
+	err := open(func(records iter.Seq2[[]byte, []byte], modTime func(key []byte) int64) error {
+		return staged.read(ctx, records, func(piece []byte, h chunk.Hash, isStored bool) error {
+			// If the target lacks a piece, it may lack the contents too, which then need their times.
+			if isStored && contents.keep(h) {
+				return nil
 			}
-			if spoolErr != nil || !yield(key, value) {
-				return
-			}
-		}
+			return p.spoolContents(contents, piece, h, modTime)
+		})
 	})
-	if spoolErr = cmp.Or(spoolErr, list.contents.flush()); spoolErr != nil {
-		err = fmt.Errorf("write a temporary file at this box: %v", spoolErr) // not wrapped, because the target is not to blame
+	list := &spaceList{contents: contents.result}
+	if err == nil {
+		list.state, err = staged.upload()
 	}
 	if err != nil {
-		list.contents.close()
+		if list.contents.spool != old.contents.spool {
+			list.contents.spool.close()
+		}
 		return nil, err
 	}
+	list.stateChunks = slices.Concat(staged.chunks, list.state)
 	return list, nil
+}
+
+// spoolContents adds the contents that a piece of a state refers to. h identifies the piece.
+func (p *pass) spoolContents(to *contentsUpdate, piece []byte, h chunk.Hash, modTime func(key []byte) int64) error {
+	records, ok := format.ParsePiece(piece)
+	if !ok {
+		return errors.New("the records of a state are not sorted")
+	}
+	var encoded []byte
+	var inlineBytes int64
+	for _, r := range records {
+		for c := range (catalog.View{Reader: oneRecord{key: r.Key, value: r.Value}}).RetainedContents() {
+			if len(c.Chunks) == 0 {
+				inlineBytes += c.Size
+				continue
+			}
+			var at int64
+			if c.HashListDepth > 0 || !p.writer.IsStored(c.Chunks[len(c.Chunks)-1]) {
+				at = modTime(r.Key)
+			}
+			encoded = appendSpooled(encoded, c, at)
+		}
+	}
+	return to.add(h, encoded, inlineBytes)
 }
 
 // carryOver saves a space as the newest intact snapshot has it, so that it neither vanishes from the
@@ -193,12 +225,10 @@ func (p *pass) copyState(ctx context.Context, known *spaceList, state format.Str
 			return nil
 		})
 	}
-	list, err := p.saveState(records, func([]byte) int64 { return 0 })
-	if err == nil && readErr != nil {
-		list.contents.close()
-		return nil, readErr
-	}
-	return list, err
+	return p.saveState(ctx, known, func(read stateReader) error {
+		err := read(records, func([]byte) int64 { return 0 })
+		return cmp.Or(err, readErr)
+	})
 }
 
 // oneRecord is a state with a single record. It supports only what RetainedContents needs.

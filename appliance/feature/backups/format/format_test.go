@@ -89,13 +89,16 @@ func backUp(t testing.TB, store *memoryStore, keys Keys, records map[string]stri
 			t.Fatal(err)
 		}
 	}
-	state := must(w.PutRecords(func(yield func(k, v []byte) bool) {
+	state, _, err := w.PutState(func(yield func(k, v []byte) bool) {
 		for _, key := range slices.Sorted(maps.Keys(records)) {
 			if !yield([]byte(key), []byte(records[key])) {
 				return
 			}
 		}
-	}))
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
 	must(w.Commit(Snapshot{Sequence: uint64(len(store.headers)), CircleName: "planted name"}, Index{Circle: state, Spaces: map[ident.ShardID]Stream{1<<64 - 1: state}}))
 	return w
 }

@@ -120,17 +120,17 @@ func (w *Writer) putObject(key objectKey, name Name, data []byte) error {
 	return nil
 }
 
-// PutRecords adds a state, whose records must be sorted by key. Its objects end after the records
-// that a keyed hash selects, so a change leaves all other objects as they are.
-func (w *Writer) PutRecords(records iter.Seq2[[]byte, []byte]) (Stream, error) {
-	s, _, err := w.PutState(records)
-	return s, err
+// PutState adds a state, whose records must be sorted by key. It also returns all chunks of the stream.
+// A later snapshot can add the same state by calling [Writer.ReuseList] for each.
+func (w *Writer) PutState(records iter.Seq2[[]byte, []byte]) (Stream, []chunk.Hash, error) {
+	return w.putStream(w.CutPieces(records))
 }
 
-// PutState is [Writer.PutRecords], and also returns all chunks of the stream. A later snapshot can add
-// the same state by calling [Writer.ReuseList] for each.
-func (w *Writer) PutState(records iter.Seq2[[]byte, []byte]) (Stream, []chunk.Hash, error) {
-	return w.putStream(func(yield func([]byte) bool) {
+// CutPieces yields the pieces of a state, without using the store. They end after the records that a
+// keyed hash selects, so a change leaves all other pieces as they are. A piece is valid until the next
+// one is requested. The last one may be empty.
+func (w *Writer) CutPieces(records iter.Seq2[[]byte, []byte]) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
 		var piece []byte
 		for key, value := range records {
 			start := len(piece)
@@ -144,25 +144,30 @@ func (w *Writer) PutState(records iter.Seq2[[]byte, []byte]) (Stream, []chunk.Ha
 			}
 		}
 		yield(piece)
-	})
+	}
 }
 
 func (w *Writer) putStream(pieces iter.Seq[[]byte]) (s Stream, chunks []chunk.Hash, _ error) {
-	hashes, err := w.putPieces(pieces)
+	hashes, err := w.PutPieces(pieces)
 	if err != nil {
 		return nil, nil, err
 	}
+	s, err = w.PutPieceList(hashes)
+	return s, append(hashes, s...), err
+}
+
+// PutPieceList completes a stream, whose chunks must already be part of the snapshot.
+func (w *Writer) PutPieceList(hashes []chunk.Hash) (Stream, error) {
 	var list []byte
 	for _, h := range hashes {
 		list = append(list, h[:]...)
 	}
-	s, err = w.putPieces(slices.Values([][]byte{list}))
-	return s, append(hashes, s...), err
+	return w.PutPieces(slices.Values([][]byte{list}))
 }
 
-// putPieces adds each piece as a chunk, or as several if it is too large, and returns their hashes.
+// PutPieces adds each piece as a chunk, or as several if it is too large, and returns their hashes.
 // Each chunk is stored twice.
-func (w *Writer) putPieces(pieces iter.Seq[[]byte]) (hashes []chunk.Hash, _ error) {
+func (w *Writer) PutPieces(pieces iter.Seq[[]byte]) (hashes []chunk.Hash, _ error) {
 	uploads, ctx := errgroup.WithContext(w.ctx)
 	uploads.SetLimit(parallelObjects)
 	for piece := range pieces {

@@ -74,7 +74,8 @@ func newFixture(t *testing.T, records int) *fixture {
 // save stores the records, and opens them with the fixture's cache.
 func (f *fixture) save() *State {
 	w := testkit.Value(format.NewWriter(f.t.Context(), f.store, f.keys))
-	stream := testkit.Value(w.PutRecords(f.records.Scan(nil, nil)))
+	stream, _, err := w.PutState(f.records.Scan(nil, nil))
+	testkit.Must(f.t, err)
 	return testkit.Value(f.cache.Open(f.t.Context(), format.NewReader(f.store, f.keys), stream))
 }
 
