@@ -65,6 +65,9 @@ func (v View) nameKeyFor(dir NodeID, name string) []byte {
 	return nameKey(dir, foldName(name))
 }
 
+// ListKey returns the key by which the listings of a fully upgraded space are sorted.
+func ListKey(name string) string { return foldName(name) }
+
 // NeedsKeyConversion reports whether format levels 1 and 2 case-fold a name differently. Such a
 // name has a different key at each level, and therefore a different position in directory listings.
 func NeedsKeyConversion(name string) bool { return foldName(name) != foldNameLevel1(name) }

@@ -102,11 +102,10 @@ func (s *requestState) loadResources(c organizer.Collection, requested davxml.Pr
 		return nil, []organizer.Item{it}, err
 	}
 	var state organizer.Snapshot
-	if withChildren || needsSyncToken(requested) {
+	if withChildren {
 		state, err = s.organizer.TakeSnapshot(s.ctx(), c.Files, c)
-	}
-	if !withChildren {
-		state.Items = nil
+	} else if needsSyncToken(requested) {
+		state, err = s.organizer.Tags(s.ctx(), c.Files, c)
 	}
 	return []davResource{s.collectionResource(c, state)}, state.Items, err
 }
@@ -125,7 +124,7 @@ func (s *requestState) loadHomeResources(requested davxml.PropRequest, withChild
 		var state organizer.Snapshot
 		if needsSyncToken(requested) && !c.IsUnavailable {
 			// A failure in another user's space must not stop the user's other collections from syncing.
-			if state, err = s.organizer.TakeSnapshot(s.ctx(), c.Files, c); err != nil && c.IsOwn() {
+			if state, err = s.organizer.Tags(s.ctx(), c.Files, c); err != nil && c.IsOwn() {
 				return nil, err
 			}
 		}

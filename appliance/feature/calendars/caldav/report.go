@@ -86,7 +86,7 @@ func (s *requestState) handleQuery(c organizer.Collection, body *davxml.Element)
 	if err != nil {
 		return err
 	}
-	items, err := budget.HoldCharged(s.ctx(), func() ([]organizer.Item, error) { return s.organizer.Items(s.ctx(), c.Files, c) })
+	items, err := budget.HoldCharged(s.ctx(), func() ([]organizer.Item, error) { return s.queryCandidates(c, f) })
 	if err != nil {
 		return err
 	}
@@ -107,6 +107,17 @@ func (s *requestState) handleQuery(c organizer.Collection, body *davxml.Element)
 		return space.ErrNotFound
 	}
 	return s.writeReport(c, body, s.applyResultLimit(s.rowsForItems(found), body), "")
+}
+
+// queryCandidates returns the items that a query has to test. A query of one item gets all of them, which
+// shows whether that item exists.
+func (s *requestState) queryCandidates(c organizer.Collection, f queryFilter) ([]organizer.Item, error) {
+	for _, w := range f.componentFilters {
+		if w.hasTimeRange && s.target.level != levelItem {
+			return s.organizer.ItemsNear(s.ctx(), c.Files, c, w.from, w.to)
+		}
+	}
+	return s.organizer.Items(s.ctx(), c.Files, c)
 }
 
 // applyResultLimit truncates the results of an address book query to the limit that the query

@@ -110,14 +110,8 @@ func (or *organizerRequest) loadOccurrences(b *calendarBody, from, to time.Time)
 	return all.Occurrences, err
 }
 
-// mayHaveEvents reports whether a calendar has an event, or content that cannot be read at the
-// moment. To-dos do not count.
 func (or *organizerRequest) mayHaveEvents(c organizer.Collection) bool {
-	if c.IsUnavailable {
-		return true
-	}
-	items, err := or.Organizer.Items(or.R.Context(), c.Files, c)
-	return err != nil || slices.ContainsFunc(items, func(it organizer.Item) bool { return it.ComponentName() == "VEVENT" || it.ComponentName() == "" })
+	return or.Organizer.MayHaveEvents(or.R.Context(), c)
 }
 
 // occurrencesOn returns the occurrences that overlap the day that begins at start. Those that fill

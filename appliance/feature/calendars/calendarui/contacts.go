@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 	"unicode"
-	"unicode/utf8"
 
 	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/feature/calendars/organizer/vcard"
@@ -99,23 +98,13 @@ func (b *contactsBody) addPagination(all []organizer.Contact, from, to int) {
 	if b.Query != "" {
 		return
 	}
-	seen, current := map[string]bool{}, indexLetter(all[from].Name)
+	seen, current := map[string]bool{}, all[from].Initial()
 	for i, c := range all {
-		if l := indexLetter(c.Name); !seen[l] {
+		if l := c.Initial(); !seen[l] {
 			seen[l] = true
 			b.LetterLinks = append(b.LetterLinks, letterLink{l, pageURL(i), l == current})
 		}
 	}
-}
-
-// indexLetter returns the letter under which a name is indexed. It returns "#" if the name does not
-// start with a Latin, Greek, Cyrillic, Hebrew or Arabic letter.
-func indexLetter(name string) string {
-	first, _ := utf8.DecodeRuneInString(collation.FoldForSearch(name))
-	if !unicode.In(first, unicode.Latin, unicode.Greek, unicode.Cyrillic, unicode.Hebrew, unicode.Arabic) {
-		return "#"
-	}
-	return string(unicode.ToUpper(first))
 }
 
 // filterContacts returns the contacts that match query. A contact matches if its text contains the
@@ -126,7 +115,8 @@ func filterContacts(all []organizer.Contact, query string) []organizer.Contact {
 	if !strings.ContainsFunc(query, unicode.IsLetter) {
 		number = strings.TrimLeft(dialableNumber(query), "+0")
 	}
-	return slices.DeleteFunc(all, func(c organizer.Contact) bool {
+	return slices.DeleteFunc(all, func(contact organizer.Contact) bool {
+		c := contact.Card()
 		text := []string{c.Name, c.Organisation}
 		for _, d := range slices.Concat(c.Emails, c.Addresses) {
 			text = append(text, d.Value)
@@ -160,9 +150,10 @@ func dialableNumber(number string) string {
 	return string(digits)
 }
 
-func (or *organizerRequest) newContactCard(c organizer.Contact) contactCard {
-	out := contactCard{Name: cmp.Or(collation.DisplayName(c.Name), or.Translate("contacts.nameless")), Initial: indexLetter(c.Name), FileURL: or.filePageURL(c.FilePath)}
-	out.AddressBookTitle = or.displayTitle(c.AddressBookTitle)
+func (or *organizerRequest) newContactCard(contact organizer.Contact) contactCard {
+	c := contact.Card()
+	out := contactCard{Name: cmp.Or(collation.DisplayName(c.Name), or.Translate("contacts.nameless")), Initial: contact.Initial(), FileURL: or.filePageURL(contact.FilePath())}
+	out.AddressBookTitle = or.displayTitle(contact.AddressBookTitle())
 	if c.Organisation != c.Name {
 		out.Organisation = c.Organisation
 	}

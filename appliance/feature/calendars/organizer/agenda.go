@@ -5,10 +5,10 @@ import (
 
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
-	"redhen/appliance/feature/calendars/organizer/vcard"
 	"redhen/appliance/files/space"
 	"redhen/provision/text/collation"
 )
@@ -76,21 +76,41 @@ func (a *Agenda) addDoubts(c Collection, e *ical.Event, occursInRange bool) {
 	}
 }
 
+// add records the occurrences of an event.
+func (a *Agenda) add(c Collection, it Item, times []ical.Occurrence) {
+	a.addDoubts(c, it.summary.event, len(times) > 0)
+	for _, t := range times {
+		if !t.Cancelled {
+			a.Occurrences = append(a.Occurrences, Occurrence{t.Title, t.Location, t.Notes, t.Start, t.End, t.AllDay, c.Title, c.Colour, c.pathInOwnSpace(it), EventRef{c.Name, it.Name, t.ID}, c.CanEdit()})
+		}
+	}
+}
+
+// MayHaveEvents reports whether a calendar has an event, or content that cannot be read at the
+// moment. To-dos do not count.
+func (o *Organizer) MayHaveEvents(ctx context.Context, c Collection) bool {
+	if c.IsUnavailable {
+		return true
+	}
+	view, err := o.loadView(ctx, c.Files, c)
+	if err != nil || view.isIncomplete {
+		return true
+	}
+	return slices.ContainsFunc(view.items, func(it *indexedItem) bool { return it.ComponentName() == "VEVENT" })
+}
+
 // Agenda returns the events of all calendars that overlap the range [from, to), as seen in the time
 // zone loc. It omits to-dos and cancelled events.
 func (o *Organizer) Agenda(ctx context.Context, files *space.FS, from, to time.Time, loc *time.Location) (Agenda, error) {
 	var a Agenda
 	var work ical.ExpansionBudget
-	skipped, err := o.forEachItem(ctx, files, KindCalendar, func(c Collection, it Item) {
-		if a.IsIncomplete = a.IsIncomplete || it.summary == nil; it.ComponentName() != "VEVENT" {
-			return
-		}
-		times, complete := work.Occurrences(it.summary.event, from, to, loc, min(maxOccurrencesPerEvent, maxAgendaOccurrences-len(a.Occurrences)))
-		a.IsIncomplete = a.IsIncomplete || !complete
-		a.addDoubts(c, it.summary.event, len(times) > 0)
-		for _, t := range times {
-			if !t.Cancelled {
-				a.Occurrences = append(a.Occurrences, Occurrence{t.Title, t.Location, t.Notes, t.Start, t.End, t.AllDay, c.Title, c.Colour, c.pathInOwnSpace(it), EventRef{c.Name, it.Name, t.ID}, c.CanEdit()})
+	skipped, err := o.forEachView(ctx, files, KindCalendar, func(c Collection, view *folderView) {
+		for _, it := range view.items {
+			if it.span.Overlaps(from, to) && it.ComponentName() == "VEVENT" && ctx.Err() == nil {
+				limit := min(maxOccurrencesPerEvent, maxAgendaOccurrences-len(a.Occurrences))
+				times, complete := work.Occurrences(it.summary.event, from, to, loc, limit)
+				a.IsIncomplete = a.IsIncomplete || !complete
+				a.add(c, it.Item, times)
 			}
 		}
 	})
@@ -111,9 +131,9 @@ func (c Collection) pathInOwnSpace(it Item) string {
 	return it.Path
 }
 
-// forEachItem calls fn for each item of every collection of the given kind. It reports whether it
-// skipped a shared collection that cannot be read at the moment.
-func (o *Organizer) forEachItem(ctx context.Context, files *space.FS, kind CollectionKind, fn func(Collection, Item)) (skipped bool, err error) {
+// forEachView calls fn for every collection of the given kind. It reports whether it skipped a shared
+// collection, or the content of an item, that cannot be read at the moment.
+func (o *Organizer) forEachView(ctx context.Context, files *space.FS, kind CollectionKind, fn func(Collection, *folderView)) (skipped bool, err error) {
 	all, err := o.ListCollections(ctx, files, kind)
 	if err != nil {
 		return false, err
@@ -123,38 +143,17 @@ func (o *Organizer) forEachItem(ctx context.Context, files *space.FS, kind Colle
 			skipped = true
 			continue
 		}
-		items, err := o.Items(ctx, c.Files, c)
-		if err = ignoreError(err, space.ErrNotFound); err != nil && c.IsOwn() {
+		view, err := o.loadView(ctx, c.Files, c)
+		switch {
+		case err == nil:
+			skipped = skipped || view.isIncomplete
+			fn(c, view)
+		case errors.Is(err, space.ErrNotFound): // the collection has just been deleted
+		case c.IsOwn():
 			return false, err
-		}
-		skipped = skipped || err != nil
-		for _, it := range items {
-			if err := ctx.Err(); err != nil {
-				return false, err
-			}
-			fn(c, it)
+		default:
+			skipped = true
 		}
 	}
-	return skipped, nil
-}
-
-// Contact is a vCard in an address book. Its slices are shared and must not be modified.
-type Contact struct {
-	vcard.Card
-	// AddressBookTitle is the title of the contact's address book.
-	AddressBookTitle string
-	// FilePath is the path of the contact's file. It is empty if another user owns the address book.
-	FilePath string
-}
-
-// Contacts returns the contacts of all address books, sorted by name. It omits groups. The result
-// partial is true if no reachable box has the content of some contacts.
-func (o *Organizer) Contacts(ctx context.Context, files *space.FS) (all []Contact, partial bool, err error) {
-	skipped, err := o.forEachItem(ctx, files, KindAddressBook, func(c Collection, it Item) {
-		if partial = partial || it.summary == nil; it.summary != nil && !it.summary.card.IsGroup {
-			all = append(all, Contact{*it.summary.card, c.Title, c.pathInOwnSpace(it)})
-		}
-	})
-	collation.Sort(all, func(c Contact) string { return c.Name })
-	return all, partial || skipped, err
+	return skipped, ctx.Err()
 }

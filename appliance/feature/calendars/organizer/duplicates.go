@@ -68,15 +68,15 @@ func findConflictPair(duplicates []Item) (conflictCopy, original Item, ok bool) 
 // item concurrently) into its original, and reports whether it attempted a merge. A merge can fail
 // because the disk is full or because another house is performing the same merge. It is then
 // retried the next time the collection is listed.
-func (o *Organizer) resolveConflicts(ctx context.Context, files *space.FS, c Collection, all []Item) (tried bool) {
+func (o *Organizer) resolveConflicts(ctx context.Context, files *space.FS, c Collection, groups [][]Item) (tried bool) {
 	if files.ReadOnly() {
 		return false
 	}
-	for _, duplicates := range groupDuplicates(all) {
+	for _, duplicates := range groups {
 		if _, _, ok := findConflictPair(duplicates); ok {
 			tried = true
 			o.conflictMergeSingleflight.Do(fmt.Sprintln(files.Identity().Shard, c.Path, duplicates[0].uid()), func() (any, error) {
-				return nil, o.mergeDuplicates(ctx, files, c, duplicates)
+				return nil, o.mergeDuplicates(ctx, files, c, slices.Clone(duplicates))
 			})
 		}
 	}

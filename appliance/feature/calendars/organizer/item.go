@@ -15,6 +15,7 @@ import (
 
 	"redhen/appliance/feature/calendars/organizer/contentline"
 	"redhen/appliance/feature/calendars/organizer/vcard"
+	"redhen/appliance/files/budget"
 	"redhen/appliance/files/space"
 )
 
@@ -72,26 +73,44 @@ func (c Collection) IsValidItemName(name string) bool {
 // Items returns the items of a collection, sorted by name. It includes files whose content no
 // reachable box has, because a client would otherwise treat them as deleted.
 func (o *Organizer) Items(ctx context.Context, files *space.FS, c Collection) ([]Item, error) {
-	all, err := o.scanFolder(ctx, files, c)
-	if err == nil && o.resolveConflicts(ctx, files, c, all) {
-		all, err = o.scanFolder(ctx, files, c)
-	}
-	older := map[string]bool{}
-	for _, duplicates := range groupDuplicates(all) {
-		for _, it := range duplicates[:len(duplicates)-1] {
-			older[it.Name] = true
-		}
-	}
-	return slices.DeleteFunc(all, func(it Item) bool { return older[it.Name] || c.hides(it) }), err
+	return o.selectItems(ctx, files, c, func(*indexedItem) bool { return true })
 }
 
-// scanFolder returns the events or contacts in a folder, including those that share a UID. It reads
-// only the files that are not in the cache.
-func (o *Organizer) scanFolder(ctx context.Context, files *space.FS, c Collection) ([]Item, error) {
-	infos, err := files.List(ctx, c.Path)
+// ItemsNear is like [Organizer.Items], but leaves out most of the events that cannot occur between
+// from and to.
+func (o *Organizer) ItemsNear(ctx context.Context, files *space.FS, c Collection, from, to time.Time) ([]Item, error) {
+	return o.selectItems(ctx, files, c, func(it *indexedItem) bool { return it.span.Overlaps(from, to) })
+}
+
+func (o *Organizer) selectItems(ctx context.Context, files *space.FS, c Collection, keep func(*indexedItem) bool) ([]Item, error) {
+	view, err := o.loadView(ctx, files, c)
 	if err != nil {
 		return nil, err
 	}
+	var kept []*indexedItem
+	for _, it := range view.items {
+		if keep(it) {
+			kept = append(kept, it)
+		}
+	}
+	return copyItems(ctx, kept)
+}
+
+// copyItems returns the items in a new slice, and charges it to the request's listing.
+func copyItems(ctx context.Context, list []*indexedItem) ([]Item, error) {
+	if err := budget.ChargeListing(ctx, int64(len(list))*indexedItemBytes); err != nil {
+		return nil, err
+	}
+	items := slices.Grow([]Item(nil), len(list))
+	for _, it := range list {
+		items = append(items, it.Item)
+	}
+	return items, nil
+}
+
+// readItems returns the events or contacts among the entries of a folder, including those that share
+// a UID. It reads only the files that are not in the cache.
+func (o *Organizer) readItems(ctx context.Context, files *space.FS, c Collection, infos []space.Info) ([]Item, error) {
 	infos = slices.DeleteFunc(infos, func(i space.Info) bool { return i.IsDir || i.Size > MaxItemBytes || !c.IsValidItemName(i.Name) })
 	all := make([]Item, len(infos))
 	memory := semaphore.NewWeighted(maxParallelReadBytes)

@@ -70,8 +70,10 @@ func (c Collection) IsShared() bool { return !c.IsOwn() || len(c.memberIDs()) > 
 
 // hides reports whether an item is withheld from the user who opened the collection.
 func (c Collection) hides(it Item) bool {
-	return c.Access == AccessView && it.summary != nil && it.summary.isPrivate
+	return c.hidesPrivateItems() && it.summary != nil && it.summary.isPrivate
 }
+
+func (c Collection) hidesPrivateItems() bool { return c.Access == AccessView }
 
 // encodeGrant returns the value of a member's property. The value includes the folder's node ID, so
 // that a copy of the folder, which has the same properties, is not shared.

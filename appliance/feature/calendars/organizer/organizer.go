@@ -23,6 +23,7 @@ import (
 	"context"
 
 	"redhen/provision/ident"
+	"redhen/provision/lru"
 
 	"golang.org/x/sync/singleflight"
 
@@ -34,6 +35,8 @@ import (
 const (
 	maxSummaryCacheBytes = 32 << 20 // about 40,000 events
 	maxListingCacheBytes = 8 << 20
+	// maxIndexCacheBytes includes the summaries, although the summary cache usually has the same ones.
+	maxIndexCacheBytes = 48 << 20
 )
 
 // Organizer reads and writes the calendars and address books of all users on one box, and caches
@@ -51,7 +54,8 @@ type Organizer struct {
 
 	timeZoneCache             ical.ZoneCache
 	summaryCache              *cache.Cache[versionKey, *itemSummary]
-	listingCache              *cache.Cache[listingKey, *cachedListing]
+	listingCache              *cache.Cache[listingKey, cachedListing]
+	indexCache                *lru.Cache[indexKey, *folderIndex]
 	uidCache                  recentUIDCache
 	conflictMergeSingleflight singleflight.Group
 	importSem                 chan struct{} // semaphore that is held while an import runs
@@ -61,7 +65,8 @@ type Organizer struct {
 func New() *Organizer {
 	return &Organizer{
 		summaryCache: cache.New[versionKey, *itemSummary](maxSummaryCacheBytes),
-		listingCache: cache.New[listingKey, *cachedListing](maxListingCacheBytes),
+		listingCache: cache.New[listingKey, cachedListing](maxListingCacheBytes),
+		indexCache:   lru.New[indexKey, *folderIndex](maxIndexCacheBytes),
 		importSem:    make(chan struct{}, 1),
 	}
 }

@@ -84,7 +84,8 @@ func (e *testEnv) agendaLines() (lines []string) {
 
 func (e *testEnv) contactLines() (lines []string) {
 	all, _, err := e.Contacts(e.t.Context(), e.files)
-	for _, c := range must(all, err) {
+	for _, contact := range must(all, err) {
+		c := contact.Card()
 		lines = append(lines, fmt.Sprintf("%s|%s|%v|%v|%v|%d", c.Name, c.Organisation, c.Phones, c.Emails, c.Addresses, c.Birthday))
 	}
 	return lines

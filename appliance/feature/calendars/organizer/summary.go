@@ -30,6 +30,8 @@ type itemSummary struct {
 	card         *vcard.Card
 	isLegacyCard bool // the vCard version is one that clients do not accept
 	isPrivate    bool // the item is withheld from users who may only view its calendar
+
+	span ical.Span // of an event
 }
 
 // versionKey identifies one version of a file, whose content never changes.
@@ -79,7 +81,7 @@ func (o *Organizer) summarize(kind CollectionKind, file []byte) (*itemSummary, e
 	if err != nil {
 		return &itemSummary{}, ReasonNotSingleItem
 	}
-	return &itemSummary{uid: e.UID, event: e, isPrivate: hasPrivateEntry(p)}, nil
+	return &itemSummary{uid: e.UID, event: e, isPrivate: hasPrivateEntry(p), span: e.Span()}, nil
 }
 
 func (o *Organizer) cachedSummary(files *space.FS, kind CollectionKind, info space.Info) (*itemSummary, bool) {
@@ -87,13 +89,18 @@ func (o *Organizer) cachedSummary(files *space.FS, kind CollectionKind, info spa
 }
 
 func (o *Organizer) cacheSummary(files *space.FS, kind CollectionKind, info space.Info, g *itemSummary) {
-	weight := 300 + len(g.uid)
+	o.summaryCache.Add(versionKey{files.Identity(), kind, info.NodeID, info.VersionID}, g, g.memorySize())
+}
+
+// memorySize returns the approximate number of bytes that a cached summary uses.
+func (g *itemSummary) memorySize() int {
+	size := 300 + len(g.uid)
 	if g.event != nil {
-		weight += g.event.MemorySize
+		size += g.event.MemorySize
 	} else if g.card != nil {
-		weight += g.card.MemorySize()
+		size += g.card.MemorySize()
 	}
-	o.summaryCache.Add(versionKey{files.Identity(), kind, info.NodeID, info.VersionID}, g, weight)
+	return size
 }
 
 // loadFile returns the content of a file and the version that was read. The content is nil if the

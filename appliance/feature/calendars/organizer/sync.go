@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"redhen/appliance/feature/calendars/organizer/contentline"
 	"redhen/appliance/files/budget"
 	"redhen/appliance/files/space"
 )
@@ -33,13 +32,22 @@ type Snapshot struct {
 	SyncToken string
 	Items     []Item
 
-	point syncPoint
+	point   syncPoint
+	view    *folderView
+	listing cachedListing
 }
 
 // cachedListing is the part of a [Snapshot] that is needed to compute changes later.
-type cachedListing struct {
-	versionHashes map[string]uint64 // keyed by item name
+type cachedListing []listedVersion
+
+// listedVersion is the name of an item with the result of [hashVersion].
+type listedVersion struct {
+	name string
+	hash uint64
 }
+
+// listedVersionBytes is the memory of a listedVersion, and of a path that only it may still refer to.
+const listedVersionBytes = 100
 
 type listingKey struct {
 	space space.Identity
@@ -47,26 +55,38 @@ type listingKey struct {
 }
 
 // TakeSnapshot returns the current content of a collection.
-func (o *Organizer) TakeSnapshot(ctx context.Context, files *space.FS, c Collection) (s Snapshot, err error) {
-	if s.point, err = newSyncPoint(ctx, files, c); err != nil {
-		return Snapshot{}, err
-	}
-	s.Items, err = budget.HoldCharged(ctx, func() ([]Item, error) { return o.Items(ctx, files, c) })
+func (o *Organizer) TakeSnapshot(ctx context.Context, files *space.FS, c Collection) (Snapshot, error) {
+	return budget.HoldCharged(ctx, func() (Snapshot, error) {
+		s, err := o.readTags(ctx, files, c)
+		if err == nil {
+			s.Items, err = copyItems(ctx, s.view.items)
+		}
+		return s, err
+	})
+}
+
+// Tags is like [Organizer.TakeSnapshot], but leaves out the items.
+func (o *Organizer) Tags(ctx context.Context, files *space.FS, c Collection) (Snapshot, error) {
+	return budget.HoldCharged(ctx, func() (Snapshot, error) {
+		s, err := o.readTags(ctx, files, c)
+		return Snapshot{CTag: s.CTag, SyncToken: s.SyncToken}, err
+	})
+}
+
+// readTags returns a snapshot without Items, and remembers its listing.
+func (o *Organizer) readTags(ctx context.Context, files *space.FS, c Collection) (Snapshot, error) {
+	point, err := newSyncPoint(ctx, files, c)
 	if err != nil {
 		return Snapshot{}, err
 	}
-	// The folder's ETag makes the ctag differ after every change. The items are included so that the
-	// ctag matches the returned content even if a write happened after the folder's ETag was read.
-	lines, listing, weight := []string{c.Path, c.etag}, &cachedListing{make(map[string]uint64, len(s.Items))}, 1000
-	for _, it := range s.Items {
-		s.point.add(it.Info)
-		lines, listing.versionHashes[it.Name] = append(lines, it.Name, it.ETag()), hashVersion(it.Info)
-		weight += 50 + len(it.Path)
+	view, err := o.loadView(ctx, files, c)
+	if err != nil {
+		return Snapshot{}, err
 	}
-	s.CTag = contentline.HashLines(lines...)
-	s.SyncToken = formatSyncToken(s.CTag, s.point)
-	o.listingCache.Add(listingKey{files.Identity(), s.CTag}, listing, weight)
-	return s, nil
+	tags := view.tagsFor(c)
+	point.include(tags.point)
+	o.listingCache.Add(listingKey{files.Identity(), tags.ctag}, tags.listing, 1000+listedVersionBytes*len(tags.listing))
+	return Snapshot{CTag: tags.ctag, SyncToken: formatSyncToken(tags.ctag, point), point: point, view: view, listing: tags.listing}, nil
 }
 
 // newSyncPoint returns a syncPoint without items. It must be called before the items are listed, so
@@ -87,11 +107,19 @@ func newSyncPoint(ctx context.Context, files *space.FS, c Collection) (p syncPoi
 // The error is [space.ErrBoxBehindClient] if the token shows newer writes than this box has or can
 // get, and [ErrUnknownSyncToken] if the deletions cannot be determined.
 func (o *Organizer) ChangesSince(ctx context.Context, files *space.FS, c Collection, since string) (now Snapshot, deleted []string, err error) {
+	isCaughtUp := files.CatchUp(ctx, true)
+	now, err = budget.HoldCharged(ctx, func() (now Snapshot, err error) {
+		now, deleted, err = o.findChanges(ctx, files, c, since, isCaughtUp)
+		return now, err
+	})
+	return now, deleted, err
+}
+
+// findChanges implements [Organizer.ChangesSince].
+func (o *Organizer) findChanges(ctx context.Context, files *space.FS, c Collection, since string, isCaughtUp bool) (now Snapshot, deleted []string, err error) {
 	ctag, point := parseSyncToken(since)
 	previous, isCached := o.listingCache.Get(listingKey{files.Identity(), ctag})
-	isCaughtUp := files.CatchUp(ctx, true)
-	if now, err = o.TakeSnapshot(ctx, files, c); err != nil || now.CTag == ctag {
-		now.Items = nil
+	if now, err = o.readTags(ctx, files, c); err != nil || now.CTag == ctag {
 		return now, nil, err
 	}
 	if point.FolderID != now.point.FolderID {
@@ -102,18 +130,19 @@ func (o *Organizer) ChangesSince(ctx context.Context, files *space.FS, c Collect
 		if !isCaughtUp && isAhead(point, now.point, trashed) {
 			return Snapshot{}, nil, space.ErrBoxBehindClient
 		}
-		previous, err = reconstructListing(ctx, files, point, now.Items, trashed)
+		previous, err = reconstructListing(ctx, files, point, now.view.items, trashed)
 	}
 	if err != nil {
 		return Snapshot{}, nil, err
 	}
 	// If the folder changed but its listing did not, the client may have deleted an item that was
 	// then restored from the trash. It gets all items in that case.
-	changed, deleted := previous.diff(now.Items, trashed)
-	if len(changed)+len(deleted) > 0 {
-		now.Items = changed
+	changed, deleted := previous.diff(now, trashed)
+	if len(changed)+len(deleted) == 0 {
+		changed = now.view.items
 	}
-	return now, deleted, nil
+	now.Items, err = copyItems(ctx, changed)
+	return now, deleted, err
 }
 
 // isAhead reports whether the client has seen a later write than any that this box has, including
@@ -128,16 +157,29 @@ func isAhead(client, local syncPoint, trashed []space.Info) bool {
 // diff returns the items that differ from the listing, and the names of the deleted items. An item
 // that was created and deleted after the listing is only in trashed. It is reported too,
 // because the client that uploaded it has a copy.
-func (l *cachedListing) diff(items []Item, trashed []space.Info) (changed []Item, deleted []string) {
-	missing := map[string]uint64{}
-	maps.Copy(missing, l.versionHashes)
-	for _, file := range trashed {
-		missing[file.Name] = 0
+func (l cachedListing) diff(now Snapshot, trashed []space.Info) (changed []*indexedItem, deleted []string) {
+	first, end := 0, len(now.listing) // the range of items between those that are plainly unchanged
+	for len(l) > 0 && first < end && l[0].hash == now.listing[first].hash {
+		l = l[1:]
+		first++
 	}
-	for _, it := range items {
-		delete(missing, it.Name)
-		if l.versionHashes[it.Name] != hashVersion(it.Info) {
-			changed = append(changed, it)
+	for len(l) > 0 && first < end && l[len(l)-1].hash == now.listing[end-1].hash {
+		l = l[:len(l)-1]
+		end--
+	}
+	before := make(map[uint64]bool, len(l))
+	missing := make(map[string]bool, len(l))
+	for _, version := range l {
+		before[version.hash] = true
+		missing[version.name] = true
+	}
+	for _, file := range trashed {
+		missing[file.Name] = true
+	}
+	for i, version := range now.listing {
+		delete(missing, version.name)
+		if first <= i && i < end && !before[version.hash] {
+			changed = append(changed, now.view.items[i])
 		}
 	}
 	return changed, slices.Sorted(maps.Keys(missing))
@@ -169,25 +211,25 @@ func trashedSince(ctx context.Context, files *space.FS, c Collection, p syncPoin
 // reconstructListing computes the listing at p from the current items, their version histories and
 // the trash. If it can verify the names but not the versions, it returns an empty listing, so that
 // every item counts as changed.
-func reconstructListing(ctx context.Context, files *space.FS, p syncPoint, items []Item, trashed []space.Info) (*cachedListing, error) {
+func reconstructListing(ctx context.Context, files *space.FS, p syncPoint, items []*indexedItem, trashed []space.Info) (cachedListing, error) {
 	members, ok := p.findMembers(items, trashed)
 	if !ok {
 		return nil, ErrUnknownSyncToken
 	}
-	hashes, sum, historiesRead := make(map[string]uint64, len(members)), uint64(0), 0
+	listing, sum, historiesRead := make(cachedListing, 0, len(members)), uint64(0), 0
 	for _, member := range members {
-		version := *member
-		if p.predatesVersion(version) && historiesRead < maxHistoriesRead {
+		hash := member.point.VersionSum
+		if p.predatesVersion(member.Info) && historiesRead < maxHistoriesRead {
 			historiesRead++
-			version = p.findVersion(ctx, files, version)
+			hash = hashVersion(p.findVersion(ctx, files, member.Info))
 		}
-		hashes[member.Name] = hashVersion(version)
-		sum += hashes[member.Name]
+		listing = append(listing, listedVersion{member.Name, hash})
+		sum += hash
 	}
 	if sum != p.VersionSum {
-		return &cachedListing{}, ctx.Err()
+		return nil, ctx.Err()
 	}
-	return &cachedListing{hashes}, nil
+	return listing, nil
 }
 
 // findVersion returns the version of an edited file that was probably current at p, which precedes
@@ -209,18 +251,19 @@ func (p syncPoint) findVersion(ctx context.Context, files *space.FS, file space.
 
 // findMembers returns the files that were listed at p, and whether their names match its checksum.
 // It undoes deletions, newest first, until they do.
-func (p syncPoint) findMembers(items []Item, trashed []space.Info) (members []*space.Info, ok bool) {
+func (p syncPoint) findMembers(items []*indexedItem, trashed []space.Info) (members []*indexedItem, ok bool) {
 	var sum uint64
-	add := func(file *space.Info) {
-		if !p.predatesFile(*file) {
-			members, sum = append(members, file), sum+hashString(file.Name)
+	add := func(it *indexedItem) {
+		if !p.predatesFile(it.Info) {
+			members = append(members, it)
+			sum += it.point.NameSum
 		}
 	}
-	for i := range items {
-		add(&items[i].Info)
+	for _, it := range items {
+		add(it)
 	}
 	for i := 0; i < len(trashed) && sum != p.NameSum; i++ {
-		add(&trashed[i])
+		add(newIndexedItem(Item{Info: trashed[i]}))
 	}
 	return members, sum == p.NameSum
 }

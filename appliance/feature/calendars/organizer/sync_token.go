@@ -35,6 +35,14 @@ func (p *syncPoint) add(item space.Info) {
 	p.VersionSum += hashVersion(item)
 }
 
+// include adds the items of another point.
+func (p *syncPoint) include(other syncPoint) {
+	p.LastCreated = max(p.LastCreated, other.LastCreated)
+	p.LastModified = max(p.LastModified, other.LastModified)
+	p.NameSum += other.NameSum
+	p.VersionSum += other.VersionSum
+}
+
 // predatesFile reports whether a file was created after all items of the listing.
 func (p syncPoint) predatesFile(file space.Info) bool {
 	return file.CreatedAt.UnixMilli() > p.LastCreated

@@ -47,10 +47,10 @@ func (r *recentUIDCache) isKnownAbsent(at folderVersion, uid string) bool {
 	return at.etag != "" && r.folderVersion == at && !r.uidHashes[hashString(uid)]
 }
 
-func (r *recentUIDCache) reset(at folderVersion, items []Item) {
+func (r *recentUIDCache) reset(at folderVersion, items []*indexedItem) {
 	uidHashes := make(map[uint64]bool, len(items))
 	for _, it := range items {
-		uidHashes[hashString(it.uid())] = true
+		uidHashes[it.uidHash] = true
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -77,12 +77,13 @@ func (o *Organizer) checkUIDUnused(ctx context.Context, files *space.FS, c Colle
 	if uid == "" || o.uidCache.isKnownAbsent(folderVersionOf(files, c), uid) {
 		return nil
 	}
-	all, err := o.Items(ctx, files, c)
+	view, err := o.loadView(ctx, files, c)
 	if err != nil {
 		return err
 	}
+	all := view.items
 	o.uidCache.reset(folderVersionOf(files, c), all)
-	if i := slices.IndexFunc(all, func(it Item) bool { return it.uid() == uid && it.Name != exceptName }); i >= 0 {
+	if i := slices.IndexFunc(all, func(it *indexedItem) bool { return it.uid() == uid && it.Name != exceptName }); i >= 0 {
 		return &UIDConflictError{all[i].Name}
 	}
 	return nil

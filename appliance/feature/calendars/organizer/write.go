@@ -77,15 +77,16 @@ func (o *Organizer) Remove(ctx context.Context, files *space.FS, c Collection, n
 	return a, removeOlderDuplicates(ctx, files, it, all)
 }
 
-// findItem returns the item with the given name, and all items in its folder.
+// findItem returns the item with the given name, and all items in its folder that share their UID
+// with another one.
 func (o *Organizer) findItem(ctx context.Context, files *space.FS, c Collection, name string) (Item, []Item, error) {
-	all, err := o.scanFolder(ctx, files, c)
+	index, err := o.loadIndex(ctx, files, c)
 	if err != nil {
 		return Item{}, nil, err
 	}
 	path, _ := space.Clean(space.Join(c.Path, name))
-	if i := slices.IndexFunc(all, func(it Item) bool { return it.Path == path }); i >= 0 {
-		return all[i], all, nil
+	if i := slices.IndexFunc(index.items, func(it *indexedItem) bool { return it.Path == path }); i >= 0 {
+		return index.items[i].Item, slices.Concat(index.duplicates...), nil
 	}
 	return Item{}, nil, space.ErrNotFound
 }

@@ -24,6 +24,8 @@ type RandomChanges struct {
 	Folders, Names []string
 	// Props lists the values that each property may get.
 	Props []Prop
+	// Content, if not nil, returns the content for a new version of a file.
+	Content func() string
 	// OnPut, if not nil, is called for each new version of a file.
 	OnPut func(space.Info)
 
@@ -70,7 +72,11 @@ func (r *RandomChanges) write(s *Store) {
 	if n < 9 || len(existing) == 0 {
 		fs.EnsureFolder(ctx, dir)
 		modified := time.Unix(1e9+r.Rand.Int64N(50)*1e5, 0)
-		result, err := fs.Put(ctx, newPath, strings.NewReader(strings.Repeat("x", 1+r.Rand.IntN(8))), space.PutOptions{ModTime: modified})
+		content := strings.Repeat("x", 1+r.Rand.IntN(8))
+		if r.Content != nil {
+			content = r.Content()
+		}
+		result, err := fs.Put(ctx, newPath, strings.NewReader(content), space.PutOptions{ModTime: modified})
 		if err == nil && r.OnPut != nil {
 			r.OnPut(result.Info)
 		}

@@ -21,6 +21,9 @@ func (b *Budget) Spend(n int) bool {
 // IsExhausted reports whether the budget was exceeded, so that some work was left undone.
 func (b *Budget) IsExhausted() bool { return *b < 0 }
 
+// IsEndless reports whether the rule has neither COUNT nor UNTIL.
+func (r Rule) IsEndless() bool { return r.count == 0 && r.Until.IsZero() }
+
 // Between yields, in order, the occurrences in the range [from, to] of a rule that begins at start.
 // The start itself is not yielded, although it counts as the first occurrence. The sequence ends
 // early if the budget is exhausted.
