@@ -31,7 +31,7 @@ func (s Spaces) SetShareMembers(ctx context.Context, share circlestate.Share, me
 func (s Spaces) CommitShareMembers(ctx context.Context, c *circlestate.SetShareMembers) error {
 	err := s.CircleState.ViewCircleState(func(v circlestate.View) error {
 		if len(c.Members) > circlestate.MaxMembers {
-			return space.ErrLimitExceeded
+			return space.LimitError("member-limit", circlestate.MaxMembers)
 		}
 		if slices.ContainsFunc(c.Members, func(m circlestate.ShareMember) bool { _, ok := v.Account(m.Account); return !ok }) {
 			return space.ErrNotFound

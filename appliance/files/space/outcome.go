@@ -58,7 +58,7 @@ func outcomeError(op catalog.Op, out catalog.Outcome) error {
 	case catalog.Locked:
 		return ErrLocked
 	case catalog.LimitExceeded:
-		return ErrLimitExceeded
+		return limitErrorFor(op)
 	}
 	return fmt.Errorf("write ended as %v", out.Status)
 }

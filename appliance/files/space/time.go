@@ -121,7 +121,7 @@ func (f *FS) SetPropsAndModTime(ctx context.Context, p string, named map[string]
 		op.ChangedProps = []string{modTimeProp}
 	}
 	if !catalog.PropsWithinLimits(op.DeadProps) || !catalog.PropsWithinLimits(named) {
-		return WriteResult{}, ErrLimitExceeded
+		return WriteResult{}, ErrPropsTooLarge
 	}
 	return f.write(ctx, s, op, opt.MinCopies)
 }

@@ -375,6 +375,9 @@ func (request *Request) RenderError(err error) {
 	if _, text, ok := request.explainError(err); ok {
 		userErr = space.UserError{Status: http.StatusBadRequest, Problem: request.Translate("problem.title"), Advice: text} // the text is too long for a heading
 	}
+	if errors.Is(err, space.ErrLimitExceeded) {
+		userErr.Status = http.StatusBadRequest // the pages and their scripts take 507 for a lack of space
+	}
 	if account.SetRetryAfter(request.W.Header(), err) {
 		userErr.Status = http.StatusTooManyRequests
 	}

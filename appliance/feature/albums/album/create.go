@@ -44,7 +44,7 @@ func (albums Albums) CreateAlbum(ctx context.Context, user ident.AccountID, opts
 		}
 	}
 	if len(sp.Members) > circlestate.MaxMembers {
-		return Album{}, space.ErrLimitExceeded
+		return Album{}, space.LimitError("member-limit", circlestate.MaxMembers)
 	}
 	err = albums.CircleState.ViewCircleState(func(v circlestate.View) error {
 		if v.FormatLevel() >= circlestate.SelectionMinFormatLevel {

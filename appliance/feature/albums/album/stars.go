@@ -154,7 +154,7 @@ func (albums Albums) makeRoomForStar(ctx context.Context, user ident.AccountID) 
 		}
 	}
 	if count-len(removals) >= MaxSharedStars {
-		return nil, space.ErrLimitExceeded
+		return nil, space.LimitError("star-limit", MaxSharedStars)
 	}
 	return removals, nil
 }

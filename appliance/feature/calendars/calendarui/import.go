@@ -135,6 +135,10 @@ func (or *organizerRequest) describeRemedy(c organizer.RejectReason) string {
 	switch c {
 	case organizer.ReasonTooLarge:
 		return or.Translate("calendar-import.smaller", "most", or.Translator.FormatBytes(organizer.MaxImportBytes), "csv", or.Translator.FormatBytes(organizer.MaxCSVBytes))
+	case organizer.ReasonTooManyEntries, organizer.ReasonTooManyCollections, organizer.ReasonTooManyZones:
+		return or.Translate("calendar-import.in-parts")
+	case organizer.ReasonCrowdedZip, organizer.ReasonLargeZip:
+		return or.Translate("calendar-import.unpack")
 	case organizer.ReasonUnknownColumns:
 		return or.Translate("calendar-import.headings")
 	}
@@ -143,6 +147,18 @@ func (or *organizerRequest) describeRemedy(c organizer.RejectReason) string {
 
 // describeImportError says what is wrong with a file or with one of its entries.
 func (or *organizerRequest) describeImportError(c organizer.RejectReason) string {
+	switch c {
+	case organizer.ReasonTooManyEntries:
+		return or.Translate("calendar-import.why.entries", "most", organizer.MaxImportEntries)
+	case organizer.ReasonTooManyCollections:
+		return or.Translate("calendar-import.why.collections", "most", organizer.MaxImportedCollections)
+	case organizer.ReasonTooManyZones:
+		return or.Translate("calendar-import.why.zones", "most", or.Translator.FormatBytes(organizer.MaxImportZoneBytes))
+	case organizer.ReasonCrowdedZip:
+		return or.Translate("calendar-import.why.crowded-zip", "most", or.Translator.FormatBytes(organizer.MaxZipDirectoryBytes))
+	case organizer.ReasonLargeZip:
+		return or.Translate("calendar-import.why.large-zip", "most", or.Translator.FormatBytes(organizer.MaxUnpackedBytes))
+	}
 	return or.Translate(cmp.Or(map[organizer.RejectReason]string{
 		organizer.ReasonEmpty:          "calendar-import.why.empty",
 		organizer.ReasonSpreadsheet:    "calendar-import.why.table",

@@ -26,7 +26,6 @@ import (
 const (
 	targetBatchBytes      = 1 << 20
 	maxBatchLines         = 400_000 // a batch of targetBatchBytes cannot have this many lines
-	maxEntriesPerFile     = 200_000 // limit on the events and contacts in one imported file
 	maxCharsetSampleBytes = 32 << 10
 )
 
@@ -133,8 +132,8 @@ func (ei *exportIndex) build(ctx context.Context) error {
 	for lines.Scan() {
 		line := bytes.TrimPrefix(bytes.TrimSpace(lines.Bytes()), []byte("\ufeff"))
 		if isComponentBegin(line) && !agent {
-			if count++; count > maxEntriesPerFile {
-				return ReasonTooLarge
+			if count++; count > MaxImportEntries {
+				return ReasonTooManyEntries
 			}
 			if err := ei.indexRange(ctx, begin, at); err != nil {
 				return err
@@ -215,8 +214,8 @@ func (ei *exportIndex) indexRange(ctx context.Context, begin, end int64) error {
 		}
 		ei.rangesPerUID[ei.rangesIndexByUIDHash[key]] = append(ei.rangesPerUID[ei.rangesIndexByUIDHash[key]], sp)
 	}
-	if ei.headerBytes > targetBatchBytes {
-		return ReasonTooLarge
+	if ei.headerBytes > MaxImportZoneBytes {
+		return ReasonTooManyZones
 	}
 	return ctx.Err()
 }

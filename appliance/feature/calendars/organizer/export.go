@@ -85,7 +85,7 @@ func (e *Export) writeCalendar(ctx context.Context, w io.Writer) error {
 	joiner := ical.NewJoiner(&e.organizer.timeZoneCache)
 	err := e.forEachItem(ctx, func(item *contentline.Component) error {
 		if joiner.Scan(item); joiner.MemorySize() > maxExportZoneBytes {
-			return space.ErrLimitExceeded
+			return space.LimitError("time-zone-limit", maxExportZoneBytes>>20)
 		}
 		return budget.Reserve(ctx, int64(joiner.MemorySize()))
 	})

@@ -19,7 +19,6 @@ import (
 )
 
 const (
-	maxImportedCalendars = 100
 	// maxSingleEventCalendars is the number of files with one event above which a zip archive is
 	// taken to hold one file per event instead of one per calendar.
 	maxSingleEventCalendars = 4
@@ -68,8 +67,8 @@ type importDestination struct {
 
 // surveyBatch records the entries during the first pass over the file.
 func (im *importJob) surveyBatch(key sourceKey, entries []importEntry) error {
-	if im.entryCount += len(entries); im.entryCount > maxEntriesPerFile {
-		return ReasonTooLarge
+	if im.entryCount += len(entries); im.entryCount > MaxImportEntries {
+		return ReasonTooManyEntries
 	}
 	s := im.sourcesByKey[key]
 	if s == nil {
@@ -139,8 +138,8 @@ func (im *importJob) chooseDestinations(ctx context.Context, kind CollectionKind
 	if len(destinations) == 0 {
 		return nil
 	}
-	if len(destinations) > maxImportedCalendars {
-		return ReasonTooLarge
+	if len(destinations) > MaxImportedCollections {
+		return ReasonTooManyCollections
 	}
 	existing, err := im.openCollections(ctx, kind, chosen)
 	if err != nil {

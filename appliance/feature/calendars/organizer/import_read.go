@@ -68,7 +68,7 @@ func (im *importJob) readUpload(ctx context.Context, file *spoolFile, visit entr
 			err = r.readFile(ctx, member)
 			member.Close()
 		}
-		if cause, ok := errors.AsType[RejectReason](err); ok && im.entryCount <= maxEntriesPerFile {
+		if cause, ok := errors.AsType[RejectReason](err); ok && im.entryCount <= MaxImportEntries {
 			r.reject(RejectedEntry{Name: path.Base(f.Name), Reason: cause})
 		} else if err != nil {
 			return err

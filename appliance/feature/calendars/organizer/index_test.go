@@ -15,6 +15,7 @@ import (
 	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
+	"redhen/provision/testtier"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/storage/manifest"
 )
@@ -68,38 +69,46 @@ func (p *pollingClient) poll(e *testEnv, c organizer.Collection) {
 }
 
 func TestIndex_EqualsRebuildAfterRandomChanges(t *testing.T) {
-	for seed := range uint64(4) {
-		synctest.Test(t, func(t *testing.T) {
-			circle, ann, bob := newSharingEnv(t)
-			kind := []organizer.CollectionKind{organizer.KindCalendar, organizer.KindAddressBook}[seed%2]
-			random := rand.New(rand.NewPCG(seed, 0))
-			changes := &spacetest.RandomChanges{
-				T:       t,
-				Store:   circle.Stores["ann"].(*spacetest.Store),
-				Rand:    random,
-				Folders: []string{"/" + string(kind) + "/Personal", "/" + string(kind) + "/Work"},
-				Names:   []string{"a", "A", "B", "c", "_", "straße", "STRASSE", "strasst", "Ä", "d" + kind.FileExtension(), "e.txt"},
-				Props:   []spacetest.Prop{{Name: "colour", Value: "red"}},
-				Content: func() string { return randomItem(random, kind) },
+	for seed := range uint64(6) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			if seed >= 2 {
+				testtier.LongOnly(t)
 			}
-			clients := map[string]*pollingClient{}
-			for step := 0; step < 150 && !t.Failed(); step++ {
-				for range 1 + random.IntN(3) {
-					changes.Next()
-				}
-				own := must(ann.OwnCollections(t.Context(), ann.files, kind))
-				if step%7 == 0 {
-					access := []organizer.Access{organizer.AccessNone, organizer.AccessView, organizer.AccessEdit}[random.IntN(3)]
-					requireErrorIs(t, ann.grantAccess(own[random.IntN(len(own))], bob, access), nil)
-				}
-				for _, e := range []*testEnv{ann, bob} {
-					e.compareWithRebuild(kind, clients)
-				}
-				if t.Failed() {
-					t.Logf("seed %d, step %d", seed, step)
-				}
-			}
+			synctest.Test(t, func(t *testing.T) { compareAfterRandomChanges(t, seed) })
 		})
+	}
+}
+
+// compareAfterRandomChanges changes calendars for an even seed, and address books for an odd one.
+func compareAfterRandomChanges(t *testing.T, seed uint64) {
+	circle, ann, bob := newSharingEnv(t)
+	kind := []organizer.CollectionKind{organizer.KindCalendar, organizer.KindAddressBook}[seed%2]
+	random := rand.New(rand.NewPCG(seed, 0))
+	changes := &spacetest.RandomChanges{
+		T:       t,
+		Store:   circle.Stores["ann"].(*spacetest.Store),
+		Rand:    random,
+		Folders: []string{"/" + string(kind) + "/Personal", "/" + string(kind) + "/Work"},
+		Names:   []string{"a", "A", "B", "c", "_", "straße", "STRASSE", "strasst", "Ä", "d" + kind.FileExtension(), "e.txt"},
+		Props:   []spacetest.Prop{{Name: "colour", Value: "red"}},
+		Content: func() string { return randomItem(random, kind) },
+	}
+	clients := map[string]*pollingClient{}
+	for step := 0; step < 150 && !t.Failed(); step++ {
+		for range 1 + random.IntN(3) {
+			changes.Next()
+		}
+		own := must(ann.OwnCollections(t.Context(), ann.files, kind))
+		if step%7 == 0 {
+			access := []organizer.Access{organizer.AccessNone, organizer.AccessView, organizer.AccessEdit}[random.IntN(3)]
+			requireErrorIs(t, ann.grantAccess(own[random.IntN(len(own))], bob, access), nil)
+		}
+		for _, e := range []*testEnv{ann, bob} {
+			e.compareWithRebuild(kind, clients)
+		}
+		if t.Failed() {
+			t.Logf("step %d", step)
+		}
 	}
 }
 

@@ -92,6 +92,17 @@ const (
 	ReasonNotSingleItem RejectReason = "not-one"
 	// ReasonTooLarge means that a file exceeds MaxImportBytes or an entry exceeds MaxItemBytes.
 	ReasonTooLarge RejectReason = "too-large"
+	// ReasonTooManyEntries means that an import has more than MaxImportEntries events and contacts.
+	ReasonTooManyEntries RejectReason = "too-many-entries"
+	// ReasonTooManyCollections means that an import would fill more than MaxImportedCollections
+	// calendars or address books.
+	ReasonTooManyCollections RejectReason = "too-many-collections"
+	// ReasonTooManyZones means that a file's time zones and calendar properties exceed MaxImportZoneBytes.
+	ReasonTooManyZones RejectReason = "too-many-zones"
+	// ReasonCrowdedZip means that the list of files in a zip archive exceeds MaxZipDirectoryBytes.
+	ReasonCrowdedZip RejectReason = "crowded-zip"
+	// ReasonLargeZip means that the calendars and contacts in a zip archive exceed MaxUnpackedBytes.
+	ReasonLargeZip RejectReason = "large-zip"
 	// ReasonTruncated means that the data ends prematurely.
 	ReasonTruncated RejectReason = "cut-short"
 	// ReasonBadDate means that the start or the end of an event cannot be parsed.

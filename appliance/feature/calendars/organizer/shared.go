@@ -96,7 +96,7 @@ func (o *Organizer) addReference(ctx context.Context, c Collection, member ident
 		}
 	}
 	if len(refs)-len(props) >= MaxSharedPerUser {
-		return space.ErrLimitExceeded
+		return space.LimitError("shared-calendar-limit", MaxSharedPerUser)
 	}
 	ref := reference{Kind: c.Kind, Owner: c.Files.Account(), Title: sharedspace.TruncateTitle(c.Title), SharedAt: time.Now().UnixMilli()}
 	if props[referencePropPrefix+sharedName(c.NodeID)], err = json.Marshal(ref); err != nil {

@@ -25,9 +25,13 @@ import (
 // MaxImportBytes is the maximum size of an imported file, and of each file in a zip archive.
 const MaxImportBytes = 64 << 20
 
+// Further limits of an import. Each has its own [RejectReason].
 const (
-	maxUnpackedBytes     = 1 << 30 // total size of the files in a zip archive
-	maxZipDirectoryBytes = 4 << 20 // size of a zip archive's central directory
+	MaxImportEntries       = 200_000 // events and contacts; a large file's time zones count too
+	MaxImportedCollections = 100
+	MaxImportZoneBytes     = targetBatchBytes
+	MaxUnpackedBytes       = 1 << 30 // total size of the files in a zip archive
+	MaxZipDirectoryBytes   = 4 << 20 // size of a zip archive's central directory
 )
 
 // exportBatch holds the VCALENDAR and VCARD components of a file, or of one batch of a large file.
@@ -92,10 +96,10 @@ func isZip(file []byte) bool {
 // importableZipFiles returns the calendar and contact files in a zip archive, selected by
 // extension. Its error is a [RejectReason].
 func importableZipFiles(file *spoolFile) ([]*zip.File, error) {
-	metered := &limitedReaderAt{file, maxZipDirectoryBytes}
+	metered := &limitedReaderAt{file, MaxZipDirectoryBytes}
 	z, err := zip.NewReader(metered, file.size)
 	if metered.remaining < 0 {
-		return nil, ReasonTooLarge
+		return nil, ReasonCrowdedZip
 	}
 	metered.remaining = math.MaxInt
 	if z == nil || ignoreError(err, zip.ErrInsecurePath) != nil {
@@ -119,8 +123,8 @@ func importableZipFiles(file *spoolFile) ([]*zip.File, error) {
 			cause = ReasonSpreadsheet
 		}
 	}
-	if size > maxUnpackedBytes {
-		return nil, ReasonTooLarge
+	if size > MaxUnpackedBytes {
+		return nil, ReasonLargeZip
 	}
 	if all = append(all, tables...); len(all) == 0 {
 		return nil, cause

@@ -283,7 +283,7 @@ func (p pathRequest) deleteEntry(info space.Info) error {
 func (p pathRequest) handleRestoreFromTrash(f *page.Form) error {
 	ids := strings.Fields(f.Get("node"))
 	if len(ids) > maxSelectedEntries {
-		return space.ErrLimitExceeded
+		return space.LimitError("selection-limit", maxSelectedEntries)
 	}
 	if len(ids) == 1 && f.Get("exact") == "" {
 		return p.restoreWithCompanions(ids[0])
@@ -317,7 +317,7 @@ func (p pathRequest) handleRestoreFromTrash(f *page.Form) error {
 // parseNodeIDs parses the IDs of a selection.
 func parseNodeIDs(ids []string) (nodes []catalog.NodeID, err error) {
 	if len(ids) > maxSelectedEntries {
-		return nil, space.ErrLimitExceeded
+		return nil, space.LimitError("selection-limit", maxSelectedEntries)
 	}
 	nodes = make([]catalog.NodeID, len(ids))
 	for i, id := range ids {

@@ -22,7 +22,7 @@ func (p pathRequest) handleBulkAction(f *page.Form) error {
 	case len(names) == 0:
 		return p.redirectToFolder(p.path, page.Flash{Text: p.Translate("selection.none"), IsError: true})
 	case len(names) > maxSelectedEntries:
-		return space.ErrLimitExceeded
+		return space.LimitError("selection-limit", maxSelectedEntries)
 	}
 	action := f.Get("what")
 	if (action == "move" || action == "copy") && !p.R.Form.Has("to") {

@@ -3,7 +3,6 @@ package filesui
 import (
 	"errors"
 	"io"
-	"net/http"
 	"path"
 	"strings"
 
@@ -132,7 +131,7 @@ func (u *uploadSummary) addFile(p pathRequest, a space.WriteResult) {
 
 func (u *uploadSummary) addFailure(p pathRequest, name string, err error) {
 	u.hasFailures = true
-	u.isStorageFull = u.isStorageFull || space.ExplainError(err).Status == http.StatusInsufficientStorage
+	u.isStorageFull = u.isStorageFull || space.IsOutOfSpace(err)
 	if name == "" {
 		name = p.Translate("upload.rest")
 	}

@@ -192,7 +192,7 @@ func (v *request) removePhotos(o *photolib.Timeline, list []photolib.Photo, next
 	for i, ph := range list {
 		files[i] = o.ItemPaths(ph.Path)
 		if fileCount += len(files[i]); fileCount > maxFilesPerRemoval {
-			return space.ErrLimitExceeded
+			return space.LimitError("photo-files-limit", maxFilesPerRemoval)
 		}
 	}
 	var r removalResult
@@ -216,7 +216,7 @@ func (v *request) removePhotos(o *photolib.Timeline, list []photolib.Photo, next
 func (v *request) undoRemoval(f *page.Form, back string) error {
 	ids := strings.Fields(f.Get("node"))
 	if len(ids) > maxFilesPerRemoval {
-		return space.ErrLimitExceeded
+		return space.LimitError("photo-files-limit", maxFilesPerRemoval)
 	}
 	_, errs := space.WriteConcurrently(ids, func(id string) (space.WriteResult, error) {
 		var node catalog.NodeID

@@ -138,7 +138,7 @@ func (v *request) undoMove(o *photolib.Timeline, f *page.Form, back string) erro
 		return space.ErrNotFound
 	}
 	if len(paths) > maxSelectedPhotos {
-		return space.ErrLimitExceeded
+		return space.LimitError("photo-limit", maxSelectedPhotos)
 	}
 	text := v.Translate("file-action.nothing")
 	if paths = v.pathsInSection(o, paths); len(paths) > 0 {

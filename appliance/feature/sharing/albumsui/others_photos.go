@@ -38,7 +38,7 @@ func (pr *pageRequest) parseOthersSelection() (*othersSelection, error) {
 		return pr.parseMemberSelection(name)
 	}
 	if len(picks) > photosui.MaxSelectedPhotos {
-		return nil, space.ErrLimitExceeded
+		return nil, space.LimitError("photo-limit", photosui.MaxSelectedPhotos)
 	}
 	for i, pick := range picks {
 		if picks[i], err = space.Clean("/" + pick); err != nil {

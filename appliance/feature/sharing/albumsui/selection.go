@@ -41,7 +41,7 @@ func (pr *pageRequest) parseSelection() (c fileSelection, err error) {
 	}
 	c.loadTimeline = sync.OnceValues(func() (*photolib.Timeline, error) { return pr.photoPages.Library.LoadTimeline(pr.R.Context(), c.fs) })
 	if len(pr.R.Form["pick"]) > photosui.MaxSelectedPhotos {
-		return c, space.ErrLimitExceeded
+		return c, space.LimitError("photo-limit", photosui.MaxSelectedPhotos)
 	}
 	for _, pick := range pr.R.Form["pick"] {
 		clean, err := space.Clean(c.form.Values["in"] + "/" + pick)

@@ -151,7 +151,7 @@ func (s Sites) AddDomain(ctx context.Context, editor ident.AccountID, name, doma
 			site.Domains = append(site.Domains, domain)
 		}
 		if len(site.Domains) > circlestate.MaxDomainsPerSite {
-			return space.ErrLimitExceeded
+			return space.LimitError("site-domain-limit", circlestate.MaxDomainsPerSite)
 		}
 		return nil
 	})
