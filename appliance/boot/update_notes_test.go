@@ -90,6 +90,26 @@ func TestUpdateNotes_ShownForLink(t *testing.T) {
 	n.waitForRestart(t)
 }
 
+// "make card" builds an update file without notes.
+func TestUpdateWithoutNotes_PageAsksFirst(t *testing.T) {
+	for _, source := range []string{"file", "link"} {
+		t.Run(source, func(t *testing.T) {
+			n := newNotesTest(t)
+			n.file = string(buildUpdateFileWithNotes(t, 11, ""))
+			care := n.anna.Get("/box/care")
+			var question pagetest.Response
+			if source == "file" {
+				question = n.anna.Upload(care.Matches(`action="([^"]*)" enctype`)[0], "update", "x.update", n.file)
+			} else {
+				question = care.Submit("@update.fetch", "update-from", n.url+"/file")
+			}
+			question.WantText("@update.question|release=0.2", "@update.available.text").WantNo("@update.restarts")
+			question.Submit("@update.install").WantText("@update.done|release=0.2")
+			n.waitForRestart(t)
+		})
+	}
+}
+
 // A box that runs from a card needs no room on its data disk to install an update.
 func TestUpdateNotes_UploadInstallsIfItCannotBeStored(t *testing.T) {
 	n := newNotesTest(t)

@@ -124,7 +124,7 @@ func (p *Pages) handleConfirmNearbyBoxIsElsewhere(q *page.Request, f *page.Form)
 // updateInstallTimeout limits the time to receive an update and write it.
 const updateInstallTimeout = 30 * time.Minute
 
-// handleUploadUpdate installs an uploaded update, or first shows its notes. The box restarts once
+// handleUploadUpdate installs an uploaded update, or first asks the keeper. The box restarts once
 // the update is in place.
 func (p *Pages) handleUploadUpdate(q *page.Request) error {
 	part, err := updateFilePart(q)
@@ -149,7 +149,7 @@ func (p *Pages) handleUploadUpdate(q *page.Request) error {
 	return p.renderUpdateInstalled(q, release)
 }
 
-// handleFetchUpdate downloads and installs an update from a URL, or first shows its notes. It
+// handleFetchUpdate downloads and installs an update from a URL, or first asks the keeper. It
 // continues if the client disconnects, for example because the phone goes to sleep.
 func (p *Pages) handleFetchUpdate(q *page.Request, f *page.Form) error {
 	if !f.Require("update-from") {

@@ -10,8 +10,8 @@ import (
 	"redhen/appliance/system/update"
 )
 
-// updateNotesBody is the template data of the page that shows the notes of an update file before
-// the box installs it.
+// updateNotesBody is the template data of the page that asks before the box installs an update
+// file, and shows the file's notes if it has any.
 type updateNotesBody struct {
 	update.Preview
 	URL       string // where the file is; empty if it was uploaded
@@ -22,13 +22,20 @@ func renderUpdateNotes(q *page.Request, body updateNotesBody) error {
 	return q.Render("update-notes", page.Page{Title: q.Translate("update.title"), ActiveTab: "more", Form: q.NewForm(), Body: body})
 }
 
-// needsNotesPage reports whether an update file has notes that the keeper has not seen. The forms
-// of the notes page name the release in the query parameter "seen".
+// needsNotesPage reports whether the keeper has yet to confirm an update file.
 func needsNotesPage(q *page.Request, preview update.Preview) bool {
-	return preview.Notes != "" && q.R.URL.Query().Get("seen") != strconv.FormatUint(preview.ReleaseNumber, 10)
+	query := q.R.URL.Query()
+	// The forms of the notes page name the release that the keeper has confirmed.
+	if query.Get("seen") == strconv.FormatUint(preview.ReleaseNumber, 10) {
+		return false
+	}
+	// The pages' forms have one of these parameters. A script that posts a file has neither, and
+	// expects a file without notes to be installed at once.
+	isFromPage := query.Has("ask") || query.Has("seen")
+	return isFromPage || preview.Notes != ""
 }
 
-// stageUpdate stores an uploaded update file, and shows its notes.
+// stageUpdate stores an uploaded update file, and asks whether to install it.
 func (p *Pages) stageUpdate(ctx context.Context, q *page.Request, preview update.Preview, file io.Reader) error {
 	err := p.Updater.Stage(ctx, file)
 	if err != nil && !errors.Is(err, update.ErrNotStaged) {
@@ -37,7 +44,7 @@ func (p *Pages) stageUpdate(ctx context.Context, q *page.Request, preview update
 	return renderUpdateNotes(q, updateNotesBody{Preview: preview, NeedsFile: err != nil})
 }
 
-// handleInstallStaged installs the uploaded file whose notes the keeper has seen. It continues if
+// handleInstallStaged installs the uploaded file that the keeper has confirmed. It continues if
 // the client disconnects.
 func (p *Pages) handleInstallStaged(q *page.Request) error {
 	number, err := strconv.ParseUint(q.R.URL.Query().Get("seen"), 10, 64)
