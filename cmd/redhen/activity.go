@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -31,6 +32,7 @@ type activityLine struct {
 	drawing   sync.WaitGroup
 
 	mu        sync.Mutex
+	task      string    // what the command is doing, if it has said so
 	writtenAt time.Time // of the last other output
 	isMidLine bool      // the other output has left the cursor in a line, as a prompt does
 	isDrawn   bool
@@ -76,7 +78,7 @@ func (l *activityLine) draw() {
 	if n := l.bytes.Load(); n > 0 {
 		text += ", " + i18n.English().FormatBytes(n) + " transferred"
 	}
-	fmt.Fprintf(l.out, "\rWorking: %s …\x1b[K", text)
+	fmt.Fprintf(l.out, "\r%s: %s …\x1b[K", cmp.Or(l.task, "Working"), text)
 	l.isDrawn = true
 }
 
@@ -98,6 +100,16 @@ func (l *activityLine) stop() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.erase()
+}
+
+// setTask makes the line name what the command is doing. The text must not come from users.
+func (l *activityLine) setTask(task string) {
+	if l == nil {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.task = task
 }
 
 // noteLineEnd tells the line that the user has pressed Enter, which the terminal has echoed.

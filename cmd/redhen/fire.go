@@ -21,6 +21,9 @@ func (a *app) fireSimulationCommand() *cobra.Command {
 	var bigFileMB int64
 	cmd := &cobra.Command{
 		Use: "fire", Short: "Simulate the loss of a house on this machine and verify that no data is lost", Args: cobra.NoArgs,
+		Long: "Start several boxes on this machine, destroy one during an upload, and verify that no data is\n" +
+			"lost. This needs rclone. In a terminal, the command tells what happens. In a pipe or a file, it\n" +
+			"prints one measurement per line, and \"safe: yes\" after each scenario.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if files < 20 || bigFileMB < 1 || bigFileMB > 1_000_000 || times < 1 {
 				return &usageError{fmt.Errorf("the test needs at least 20 files and 1 run, and a large file of 1 to 1,000,000 MB")}
@@ -47,6 +50,9 @@ func (a *app) runFireScenarios(ctx context.Context, times, houses int, cfg fire.
 		return &api.Error{Code: "no-rclone", Message: "redhen demo fire requires rclone. Nothing was changed. Install it (apt-get install rclone), then try again."}
 	}
 	cfg.Out, cfg.KeepDirOnFailure = a.stdout, true
+	if isTerminal(a.stdout) && !a.jsonOutput {
+		cfg.Narrator = fireNarrator{a}
+	}
 	for i := range times {
 		if cfg.Seed == 0 || i > 0 {
 			cfg.Seed = rand.Uint64N(1 << 32)
@@ -66,6 +72,16 @@ func (a *app) runFireScenarios(ctx context.Context, times, houses int, cfg fire.
 		if err != nil {
 			return fmt.Errorf("fire %d of %d: %w", i+1, times, err)
 		}
+		if cfg.Narrator != nil {
+			cfg.Narrator.Tell(fmt.Sprintf("All checks passed. To repeat this run, add --seed %d.", cfg.Seed))
+		}
 	}
 	return nil
 }
+
+// fireNarrator tells the story of a fire in a terminal.
+type fireNarrator struct{ *app }
+
+func (n fireNarrator) Tell(line string) { fmt.Fprintln(n.stdout, line) }
+
+func (n fireNarrator) ShowProgress(phase string) { n.activity.setTask(phase) }

@@ -31,6 +31,7 @@ type Config struct {
 	SmallFileCount   int       // number of small files; at least 20
 	LargeFileSize    int64     // size of the one large file, in bytes
 	KeepDirOnFailure bool      // keep the directory with state and logs after a failure
+	Narrator         Narrator  // if set, it tells the story, and Out gets only the details of a failure
 }
 
 // houseNames holds the names of one house in a scenario, of its box and of its keeper.
@@ -63,6 +64,7 @@ func scenarioHouses() (a, b, c, d houseNames) {
 
 // RunThreeHouses runs the scenario in which one of three houses is lost and a new box replaces it.
 func RunThreeHouses(ctx context.Context, cfg Config) error {
+	cfg.tell("Three houses: one burns down during an upload.")
 	return runScenario(ctx, cfg, scenarioPhase{"set up three houses", (*scenario).setUpThreeHouses}, scenarioPhase{"destroy one house", (*scenario).destroyOneOfThreeHouses},
 		scenarioPhase{"replace the lost box", (*scenario).replaceLostBox})
 }
@@ -96,13 +98,16 @@ func runScenario(ctx context.Context, cfg Config, phases ...scenarioPhase) (err 
 	if s.uploadSource, err = generateUploadFiles(filepath.Join(dir, "source"), cfg, s.rng); err != nil {
 		return err
 	}
-	for _, c := range phases {
+	for i, c := range phases {
+		if cfg.Narrator != nil {
+			cfg.Narrator.ShowProgress(fmt.Sprintf("Step %d of %d, %s", i+1, len(phases), c.title))
+		}
 		if err := c.run(s, ctx); err != nil {
 			return fmt.Errorf("seed %d: %s: %.1f s after the scenario began: %w", cfg.Seed, c.title, time.Since(s.startTime).Seconds(), err)
 		}
 	}
 	s.printSeconds("fire_whole_story", time.Since(s.startTime))
-	fmt.Fprintln(s.Out, "safe: yes")
+	s.printMeasurement("safe: yes")
 	return nil
 }
 
@@ -120,7 +125,14 @@ func (s *scenario) printLogTails() {
 	}
 }
 
-func (s *scenario) printMetric(name, value, unit string) { fmt.Fprintln(s.Out, name, value, unit) }
+// printMeasurement prints a line for scripts, unless a narrator tells the story.
+func (s *scenario) printMeasurement(words ...any) {
+	if s.Narrator == nil {
+		fmt.Fprintln(s.Out, words...)
+	}
+}
+
+func (s *scenario) printMetric(name, value, unit string) { s.printMeasurement(name, value, unit) }
 
 func (s *scenario) printCount(name string, n int, unit string) {
 	s.printMetric(name, fmt.Sprint(n), unit)
@@ -215,11 +227,12 @@ func (s *scenario) destroyOneOfThreeHouses(ctx context.Context) error {
 	s.boxA = nil
 	s.printMetric("fire_uploaded_until_then", fmt.Sprintf("%.0f", float64(up.bytesSent.Load())/1e6), "MB")
 	s.printSeconds("fire_uploading_until_then", fireTime.Sub(start))
-	if err := s.measureFailover(ctx, fireTime, session); err != nil {
+	firstWrite, err := s.measureFailover(ctx, fireTime, session)
+	if err != nil {
 		return err
 	}
 	start = time.Now()
-	if err := s.verifyFiles(ctx, s.boxB, s.writeLedger.durableFiles()); err != nil {
+	if err := s.verifySurvivors(ctx, firstWrite); err != nil {
 		return err
 	}
 	s.printSeconds("fire_all_read_at_one_box", time.Since(start))
@@ -236,8 +249,8 @@ func (s *scenario) destroyOneOfThreeHouses(ctx context.Context) error {
 
 // measureFailover measures how soon after fireTime, when a box was killed, users can work again.
 // They log in at another box, load pages with the session cookie that the killed box issued, and
-// write files.
-func (s *scenario) measureFailover(ctx context.Context, fireTime time.Time, session *http.Cookie) error {
+// write files. It returns the time until the first write was acknowledged.
+func (s *scenario) measureFailover(ctx context.Context, fireTime time.Time, session *http.Cookie) (time.Duration, error) {
 	var login, page, grid time.Duration
 	var group errgroup.Group
 	group.Go(func() error {
@@ -257,13 +270,24 @@ func (s *scenario) measureFailover(ctx context.Context, fireTime time.Time, sess
 	})
 	firstAck, firstDurable, err := measureFirstWriteDelays(ctx, newDAVClient(s.boxB), s.writeLedger, fireTime)
 	if err := errors.Join(err, group.Wait()); err != nil {
-		return err
+		return 0, err
 	}
 	s.printSeconds("fire_logged_in_elsewhere_after", login)
 	s.printSeconds("fire_old_session_served_after", page)
 	s.printSeconds("fire_photos_seen_elsewhere_after", grid)
 	s.printSeconds("fire_first_write_answered_after", firstAck)
 	s.printSeconds("fire_first_write_in_two_houses_after", firstDurable)
+	return firstAck, nil
+}
+
+// verifySurvivors checks that boxB has every file that was acknowledged as stored in two houses.
+// firstWrite is the time from the fire to the next acknowledged write.
+func (s *scenario) verifySurvivors(ctx context.Context, firstWrite time.Duration) error {
+	files := s.writeLedger.durableFiles()
+	if err := s.verifyFiles(ctx, s.boxB, files); err != nil {
+		return err
+	}
+	s.tell("  Writing worked again after %.1f s. All %d files that had a second copy survived.", firstWrite.Seconds(), len(files))
 	return nil
 }
 
@@ -318,6 +342,7 @@ func (s *scenario) replaceLostBox(ctx context.Context) (err error) {
 		}
 	}
 	s.printSeconds("fire_all_read_at_three_boxes", time.Since(start))
+	s.tell("  A new box replaced the lost one. All three houses have every file.")
 	errs := []error{s.verifyAlbumActivity(ctx)}
 	for _, w := range s.featureWorkloads {
 		errs = append(errs, w.verify(ctx, s, s.boxC, s.boxB, s.boxD))

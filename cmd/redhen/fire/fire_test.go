@@ -174,6 +174,35 @@ func TestRunScenario_ReportsFailedPhase(t *testing.T) {
 	}
 }
 
+type recordingNarrator struct{ lines []string }
+
+func (n *recordingNarrator) Tell(line string)          { n.lines = append(n.lines, line) }
+func (n *recordingNarrator) ShowProgress(phase string) { n.Tell("(" + phase + ")") }
+
+func TestRunScenario_PrintsEitherMeasurementsOrTheStory(t *testing.T) {
+	count := scenarioPhase{"count the hens", func(s *scenario, _ context.Context) error {
+		s.printCount("hens", 3, "birds")
+		s.tell("There are %d hens.", 3)
+		return nil
+	}}
+	run := func(narrator Narrator) string {
+		var out strings.Builder
+		synctest.Test(t, func(t *testing.T) {
+			if err := runScenario(t.Context(), Config{Out: &out, Seed: 7, SmallFileCount: 20, LargeFileSize: 1, Narrator: narrator}, count); err != nil {
+				t.Error(err)
+			}
+		})
+		return out.String()
+	}
+	if out := run(nil); out != "fire_seed 7 seed\nhens 3 birds\nfire_whole_story 0.00 s\nsafe: yes\n" {
+		t.Errorf("without a narrator, it prints\n%s", out)
+	}
+	var story recordingNarrator
+	if out := run(&story); out != "" || strings.Join(story.lines, " ") != "(Step 1 of 1, count the hens) There are 3 hens." {
+		t.Errorf("it tells %q, and prints\n%s", story.lines, out)
+	}
+}
+
 // The background workload retries a failed operation once. If the retry fails too, the workload
 // records the error.
 func TestWorkload_AllowsOneRetry(t *testing.T) {

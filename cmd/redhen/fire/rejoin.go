@@ -25,6 +25,7 @@ const partitionedWritesPerHouse = 20
 // RunRejoin runs the scenario in which two partitioned houses both write, and one of them is
 // declared lost and later rejoins. It checks that no write of either house is lost.
 func RunRejoin(ctx context.Context, cfg Config) error {
+	cfg.tell("Two houses lose contact. One is reported as lost, and then comes back.")
 	return runScenario(ctx, cfg, scenarioPhase{"set up two houses", (*scenario).setUpTwoHouses}, scenarioPhase{"write in both houses while disconnected", (*scenario).writeWhilePartitioned},
 		scenarioPhase{"take over in one house", (*scenario).takeOverAtSurvivingHouse}, scenarioPhase{"rejoin the other house", (*scenario).rejoinLostBox})
 }
@@ -175,6 +176,7 @@ func (s *scenario) verifyConflictCopies(ctx context.Context) error {
 		return fmt.Errorf("LOST: %w", errors.Join(lost[:min(len(lost), 5)]...))
 	}
 	s.printCount("back_same_names_side_by_side", partitionedWritesPerHouse, "pairs")
+	s.tell("  Both have every file, and both versions of the %d files that clashed.", partitionedWritesPerHouse)
 	return nil
 }
 

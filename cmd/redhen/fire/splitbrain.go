@@ -15,6 +15,7 @@ import (
 // alone until they reconnect and a keeper chooses which of the two diverged versions of the circle
 // both will use. It checks that no write of either house is lost.
 func RunSplitBrain(ctx context.Context, cfg Config) error {
+	cfg.tell("Two houses lose contact. Each reports the other as lost, and then they meet.")
 	return runScenario(ctx, cfg, scenarioPhase{"set up two houses", (*scenario).setUpTwoHouses}, scenarioPhase{"write in both houses while disconnected", (*scenario).writeWhilePartitioned},
 		scenarioPhase{"take over in one house", (*scenario).takeOverAtSurvivingHouse}, scenarioPhase{"take over in the other house too", (*scenario).takeOverAtOtherHouse},
 		scenarioPhase{"choose one side", (*scenario).resolveSplitBrain})

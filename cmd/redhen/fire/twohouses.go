@@ -22,6 +22,7 @@ const survivorWriteCount = 200
 // keeper of that house declares the other house lost. A box in a new house then joins, so that all
 // data is stored in two houses again.
 func RunTwoHouses(ctx context.Context, cfg Config) error {
+	cfg.tell("Two houses: one burns down during an upload, and the other carries on alone.")
 	return runScenario(ctx, cfg, scenarioPhase{"set up two houses", (*scenario).setUpTwoHouses}, scenarioPhase{"destroy one house", (*scenario).destroyOneOfTwoHouses},
 		scenarioPhase{"take over in the other house", (*scenario).takeOverAtSurvivingHouse}, scenarioPhase{"add a new house", (*scenario).addNewHouse})
 }
@@ -86,7 +87,7 @@ func (s *scenario) destroyOneOfTwoHouses(ctx context.Context) error {
 		return fmt.Errorf("the first write was answered after %v, want %v at most", first, maxFirstWriteDelay)
 	}
 	start := time.Now()
-	if err := s.verifyFiles(ctx, s.boxB, s.writeLedger.durableFiles()); err != nil {
+	if err := s.verifySurvivors(ctx, first); err != nil {
 		return err
 	}
 	for i := range survivorWriteCount {
@@ -156,6 +157,7 @@ func (s *scenario) addNewHouse(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	s.tell("  A new house joined, and has those files and the ones written since.")
 	return nil
 }
 
