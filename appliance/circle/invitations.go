@@ -3,6 +3,7 @@ package circle
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
 	"slices"
 
 	"redhen/provision/ident"
@@ -27,6 +28,10 @@ func (c *Circle) UserInvitations() (list []circlestate.Invite, err error) {
 	slices.SortFunc(list, func(a, b circlestate.Invite) int { return int(a.ExpiresAt - b.ExpiresAt) })
 	return list, err
 }
+
+// UserInvitationID returns the ID by which forms and commands refer to an invitation. It does not
+// reveal the invitation's code.
+func UserInvitationID(i circlestate.Invite) string { return hex.EncodeToString(i.SecretHash[:8]) }
 
 // Partitioned reports whether this box reaches too few other boxes to receive updates.
 func (c *Circle) Partitioned() bool { return c.cfg.RaftNode.Partitioned() }

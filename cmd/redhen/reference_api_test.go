@@ -117,6 +117,7 @@ var familyTitles = map[string]string{
 	"Backup disk": "Backup", "Backup fetch": "Backup", "Rewind": "Files", "Takeover": "Removing a box",
 	"Circle merge": "Merging circles", "Circle split": "Splitting a circle", "Datadisk": "Data disks", "Import": "Photo imports",
 	"Openapi": "System", "Remove box": "Removing a box", "Selftest": "Maintenance", "Wait": "Maintenance",
+	"Upload": "Files",
 }
 
 // declaredRoute returns the name and the route of an operation's declaration, so that its doc

@@ -45,6 +45,7 @@ func New(c *core.Core, shares *albums.Module, library *photolib.Library) *Module
 	m := &Module{Feature: core.Feature{Name: "files"}, Export: source}
 	m.Operations = slices.Concat(
 		Files{Circle: c.Circle, Spaces: c.Spaces, FindTree: m.findTree, Export: source, Logger: c.Log, Audit: c.Audit}.Operations(),
+		Uploads{Circle: c.Circle, Spaces: c.Spaces, Audit: c.Audit}.Operations(),
 		Rewinds{Service: c.Rewind, Audit: c.Audit}.Operations(),
 	)
 	if !c.Config.ServesHTTP() {

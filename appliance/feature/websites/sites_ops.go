@@ -41,6 +41,7 @@ func (s Sites) Operations() []ops.Operation {
 		ops.Bind(siteapi.PublishSite, s.publish),
 		ops.Bind(siteapi.UndoSitePublish, s.undoPublish),
 		ops.Bind(siteapi.SetSiteAudience, s.setAudience),
+		ops.BindAction(siteapi.DeleteSite, s.delete),
 		ops.BindRaw(siteapi.GetSitePage, s.pageReader()),
 	}
 }
@@ -219,6 +220,19 @@ func (s Sites) setAudience(ctx context.Context, by api.Caller, in siteapi.SetAud
 	err = s.Sites.SetAudience(ctx, user, found.Name, found.Audience)
 	ops.AuditFor(s.Audit, by, user).RecordCommand(err, user, audit.AccessChanged, found.Title)
 	return s.toAPISite(found), err
+}
+
+func (s Sites) delete(ctx context.Context, by api.Caller, in siteapi.SiteRequest) error {
+	found, user, err := s.findExistingSite(by, in.Site, in.As)
+	if err != nil {
+		return err
+	}
+	if found.Name != in.Site { // it was found by its title
+		return i18n.Refusal("no-site", "sites.error.unknown", "name", in.Site)
+	}
+	err = s.Sites.SoftDelete(ctx, user, found.Name)
+	ops.AuditFor(s.Audit, by, user).RecordCommand(err, user, audit.AccessChanged, found.Title)
+	return err
 }
 
 // pageReader returns the operation that serves pages. All its calls share one renderer.

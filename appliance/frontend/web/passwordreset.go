@@ -4,19 +4,16 @@ import (
 	"bytes"
 	"errors"
 	"slices"
-	"time"
 
 	"redhen/appliance/account"
 	"redhen/appliance/account/audit"
+	"redhen/appliance/circle"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/system/firstboot"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )
-
-// resetLinkTTL is how long a password reset link is valid. It allows time to travel to a house of
-// the circle, in case the circle has no public address.
-const resetLinkTTL = 24 * time.Hour
 
 // forgotPasswordBody is the template data of the page that tells a keeper how to reset their
 // password at their own box when nobody else can help. The page is public, so it names no user and
@@ -67,19 +64,16 @@ func (q *request) handleIssueResetLink(f *page.Form) error {
 	if !ok || !q.canIssueResetLink(acc.ID) {
 		return q.renderIssueResetLink(f)
 	}
-	if err := q.Confirm(); err != nil {
+	reset, err := page.Do(q.Request, boxapi.CreateResetLink, boxapi.ResetLinkRequest{Login: acc.LoginName})
+	if err != nil {
 		return q.RenderFormError(f, err, q.renderIssueResetLink, "password")
 	}
-	code, err := q.cfg.SessionService.IssueCode(account.PurposePasswordReset, acc.ID, q.UserSession.Account, resetLinkTTL)
-	if err != nil {
-		return err
-	}
-	link, err := q.newLinkHandout(account.FullName(acc), loginCodePath(account.PurposePasswordReset, code), "help.letter", resetLinkTTL)
+	link, err := q.newLinkHandout(account.FullName(acc), loginCodePath(account.PurposePasswordReset, reset.Code), "help.letter", circle.ResetLinkTTL)
 	if err != nil {
 		return err
 	}
 	link.RecipientName = q.displayName(acc)
-	q.Redirect("/circle/help/" + q.FlashStore.Put(q.UserSession.Account, link, resetLinkTTL))
+	q.Redirect("/circle/help/" + q.FlashStore.Put(q.UserSession.Account, link, circle.ResetLinkTTL))
 	return nil
 }
 

@@ -1,9 +1,13 @@
 package web
 
 import (
+	"errors"
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/frontend/api/boxapi"
+	"redhen/appliance/frontend/api/ops"
+	"redhen/appliance/frontend/page"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -48,15 +52,13 @@ func (q *request) findNameMatches(name string) (inviteUserBody, error) {
 	return b, err
 }
 
-// revokeInvitation revokes the pending invitation with the given invitationID, if there is one.
+// revokeInvitation revokes the pending invitation with the given ID, if there is one.
 func (q *request) revokeInvitation(id string) (wasOpen bool, _ error) {
-	open, err := q.cfg.CircleRecords.UserInvitations()
-	for _, i := range open {
-		if err == nil && invitationID(i) == id {
-			return true, q.cfg.CircleRecords.RevokeUserInvitation(q.R.Context(), i.SecretHash, q.UserSession.Account)
-		}
+	err := page.Run(q.Request, boxapi.RevokeUserInvitation, boxapi.UserInvitationRequest{ID: id})
+	if errors.Is(err, ops.ErrInvitationNotOpen) {
+		return false, nil
 	}
-	return false, err
+	return true, err
 }
 
 // displayName returns the name under which pages show an account. It includes the login name if

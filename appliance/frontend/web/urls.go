@@ -2,13 +2,12 @@ package web
 
 import (
 	"cmp"
-	"encoding/hex"
 	"slices"
 	"time"
 
+	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page"
 	"redhen/provision/text/collation"
-	"redhen/raftnode/fsm/circlestate"
 )
 
 // labeledURL is a URL at which the circle can be reached, with a label that says from where it
@@ -56,7 +55,7 @@ func (q *request) listPendingInvitations() (list []pendingInvitation, err error)
 	open, err := q.cfg.CircleRecords.UserInvitations()
 	userNames := q.userDisplayNames()
 	for _, i := range open {
-		list = append(list, pendingInvitation{invitationID(i), cmp.Or(i.FullName, i.LoginName), userNames[i.InvitedBy], q.FormatTime(time.UnixMilli(i.ExpiresAt))})
+		list = append(list, pendingInvitation{circle.UserInvitationID(i), cmp.Or(i.FullName, i.LoginName), userNames[i.InvitedBy], q.FormatTime(time.UnixMilli(i.ExpiresAt))})
 	}
 	return list, err
 }
@@ -72,7 +71,3 @@ func (q *request) handleRevokeInvitation(f *page.Form) error {
 	}
 	return q.RedirectWithMessage("/circle", q.Translate("invite.revoked"))
 }
-
-// invitationID returns the ID by which forms refer to an invitation: the first 8 bytes of its hash,
-// in hex.
-func invitationID(i circlestate.Invite) string { return hex.EncodeToString(i.SecretHash[:8]) }

@@ -1,2 +1,2 @@
-// Package fileapi declares the operations that list, export and rewind files.
+// Package fileapi declares the operations that list, upload, export and rewind files.
 package fileapi

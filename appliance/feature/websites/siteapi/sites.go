@@ -23,6 +23,9 @@ var (
 	UndoSitePublish = api.Op[SiteRequest, PublishResult]{Route: "POST /v1/sites/{site}/undo", Access: api.User}
 	// SetSiteAudience sets who can see a site.
 	SetSiteAudience = api.Op[SetAudienceRequest, Site]{Route: "PUT /v1/sites/{site}/audience", Access: api.User}
+	// DeleteSite takes a site offline, and deletes it after 30 days. Until then, its editors can restore
+	// it on the pages. Only the site's name is accepted, because titles are not unique.
+	DeleteSite = api.Op[SiteRequest, api.None]{Route: "DELETE /v1/sites/{site}", Access: api.User}
 	// GetSitePage returns a page of a site as an authorized visitor would see it. Its headers keep a
 	// browser from displaying or running the page.
 	GetSitePage = api.RawOp[SitePageRequest]{Route: "GET /v1/sites/{site}/pages/{path...}", Access: api.User}

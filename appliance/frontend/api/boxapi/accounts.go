@@ -14,6 +14,14 @@ var (
 	AddAccount = api.Op[AddAccountRequest, Account]{Route: "POST /v1/accounts", Access: api.AtMachine, NeedsCircle: true, Page: "/invite/person"}
 	// InviteUser creates an invitation with which a user creates an account.
 	InviteUser = api.Op[InviteUserRequest, UserInvitation]{Route: "POST /v1/invites/account", Access: api.Keeper, NeedsCircle: true}
+	// ListUserInvitations lists the open invitations for users, without their codes.
+	ListUserInvitations = api.Op[api.None, []OpenUserInvitation]{Route: "GET /v1/invites/account", Access: api.Keeper, Harmless: true, NeedsCircle: true}
+	// RevokeUserInvitation revokes an open invitation for a user.
+	RevokeUserInvitation = api.Op[UserInvitationRequest, api.None]{Route: "DELETE /v1/invites/account/{id}", Access: api.Keeper, NeedsCircle: true}
+	// CreateResetLink creates a link with which another user chooses a new password.
+	CreateResetLink = api.Op[ResetLinkRequest, ResetLink]{
+		Route: "POST /v1/accounts/{login}/reset-link", Access: api.Keeper, NeedsPassword: true, NeedsCircle: true,
+	}
 	// RemoveAccount removes a user who keeps no box. The user's space is retained.
 	RemoveAccount = api.Op[RemoveAccountRequest, api.None]{Route: "DELETE /v1/accounts/{login}", Access: api.Keeper, NeedsPassword: true}
 	// SetPassword sets a user's password.
@@ -25,6 +33,9 @@ var (
 	// RemoveAppPassword revokes an app password.
 	RemoveAppPassword = api.Op[RemoveAppPasswordRequest, api.None]{Route: "DELETE /v1/accounts/{login}/devices/{id}", Access: api.User}
 )
+
+// CodeNoInvitation is the error code for an invitation that is not open.
+const CodeNoInvitation = "no-invitation"
 
 // Account describes a user of the circle.
 type Account struct {
@@ -56,6 +67,35 @@ type InviteUserRequest struct {
 type UserInvitation struct {
 	Code    string    `json:"code"`
 	Expires time.Time `json:"expires"`
+}
+
+// OpenUserInvitation describes an invitation that a user can still accept.
+type OpenUserInvitation struct {
+	ID           string    `json:"id"`
+	Name         string    `json:"name"` // of the invited user
+	InviterLogin string    `json:"by"`
+	Expires      time.Time `json:"expires"`
+}
+
+// UserInvitationRequest names an invitation for a user.
+type UserInvitationRequest struct {
+	ID string `json:"-" path:"id"`
+}
+
+// ResetLinkRequest asks for a password reset link. On the socket, it must name a keeper and give that
+// keeper's password.
+type ResetLinkRequest struct {
+	Login    string `json:"-" path:"login"`           // the user who has forgotten their password
+	As       string `json:"-" query:"as" self:"true"` // the login name of the keeper who helps
+	Password string `json:"password,omitempty"`
+}
+
+// ResetLink lets a user choose a new password once, at the path /reset/CODE of any box.
+type ResetLink struct {
+	Login    string    `json:"login"`
+	Code     string    `json:"code"`
+	Expires  time.Time `json:"expires"`
+	Warnings []string  `json:"warnings"` // what the keeper must know before passing the link on
 }
 
 // SetPasswordRequest is a request to set a user's password. A keeper's signing key is encrypted
