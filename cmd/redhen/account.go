@@ -12,12 +12,17 @@ import (
 	"redhen/appliance/frontend/api/boxapi"
 )
 
-// accountCommand returns "redhen account", which manages users and their app passwords.
+// accountCommand returns "redhen account", which manages users and their passwords, and uploads to their files.
 func (a *app) accountCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "account", Short: "Manage accounts and their app passwords"}
+	cmd := &cobra.Command{Use: "account", Short: "Manage accounts and passwords, and upload documents"}
 	device := &cobra.Command{Use: "app-password", Aliases: []string{"device"}, Short: "Manage app passwords, each of which is for one program or device"}
-	device.AddCommand(a.appPasswordAddCommand(), a.appPasswordListCommand(), a.appPasswordRemoveCommand())
-	cmd.AddCommand(a.accountAddCommand(), a.accountListCommand(), a.accountPasswordCommand(), a.passwordOnlyAtHomeCommand(), a.accountQuotaCommand(), device, a.accountDeleteCommand())
+	for _, sub := range []*cobra.Command{a.appPasswordAddCommand(), a.appPasswordListCommand(), a.appPasswordRemoveCommand()} {
+		device.AddCommand(a.withOwnLogin(sub, nil))
+	}
+	cmd.AddCommand(
+		a.accountAddCommand(), a.accountListCommand(), a.uploadCommand(), a.accountPasswordCommand(), a.resetLinkCommand(),
+		a.passwordOnlyAtHomeCommand(), a.accountQuotaCommand(), device, a.accountDeleteCommand(),
+	)
 	return cmd
 }
 
@@ -89,7 +94,7 @@ func (a *app) accountPasswordCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVar(&reset, "reset", false, "do not ask for the old password; a keeper then cannot sign until another keeper confirms (see redhen keeper)")
-	return cmd
+	return a.withOwnLogin(cmd, nil)
 }
 
 func (a *app) accountDeleteCommand() *cobra.Command {

@@ -74,7 +74,9 @@ func (a *app) addRunAndUsageHooks(cmd *cobra.Command) {
 			a.announceImpliedBox()
 			a.startActivity(cmd)
 			defer a.activity.stop()
-			return run(cmd, args)
+			err := run(cmd, args)
+			a.suggestLogin(cmd, err)
+			return err
 		}
 	}
 	if args := cmd.Args; args != nil {

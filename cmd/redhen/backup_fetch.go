@@ -46,7 +46,7 @@ func (a *app) backupFetchCommand() *cobra.Command {
 	cmd.Flags().StringVar(&date, "date", "", "use the last backup up to this day, or day and time (default: the newest)")
 	cmd.Flags().StringVar(&backupID, "backup", "", backupIDUsage)
 	cmd.MarkFlagsMutuallyExclusive("date", "backup")
-	return cmd
+	return a.withOwnLogin(cmd, nil)
 }
 
 func showFetchProgress(line *progressLine, f backupapi.BackupFetch) {

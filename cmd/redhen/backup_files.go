@@ -28,7 +28,7 @@ func (a *app) backupFilesCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "files LOGIN [PATH]", Short: "List or search a person's files in all backups, with their dates", Args: cobra.RangeArgs(1, 2),
 		Long: "List a folder or the versions of a file, or search by name, in all backups that the box can read.\n" +
-			"PATH is in the person's files, or begins with the title of their album, shared folder or site.\n" +
+			"PATH is in the person's files, or begins with the title of their album, shared folder or website.\n" +
 			"To get an entry back, pass its path and backup to \"redhen backup fetch\".",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			r.As = account.NormalizeLoginName(args[0])
@@ -54,7 +54,7 @@ func (a *app) backupFilesCommand() *cobra.Command {
 	cmd.Flags().StringVar(&r.Search, "search", "", "list the files and folders whose names contain these `WORDS`")
 	cmd.Flags().StringVar(&date, "date", "", "read only the last backup up to this day, or day and time (default: all backups)")
 	cmd.Flags().StringVar(&r.Backup, "backup", "", backupIDUsage)
-	return cmd
+	return a.withOwnLogin(cmd, func(_ *cobra.Command, args []string) bool { return len(args) == 1 && strings.Contains(args[0], "/") })
 }
 
 // awaitBackupFiles repeats a request until its answer is complete.

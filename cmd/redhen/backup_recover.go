@@ -43,11 +43,11 @@ func (a *app) backupRecoverCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&onlyLists, "dry-run", false, "only show what the backups have")
 	cmd.Flags().BoolVar(&dismisses, "dismiss", false, "give these files up, so that the backup can be pruned")
 	cmd.MarkFlagsMutuallyExclusive("dry-run", "dismiss")
-	return cmd
+	return a.withOwnLogin(cmd, nil)
 }
 
 func (a *app) backupGiveUpCommand() *cobra.Command {
-	return a.withYesFlag(&cobra.Command{
+	cmd := a.withYesFlag(&cobra.Command{
 		Use: "give-up LOGIN", Short: "Give up the lost files that backup recover would bring back", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			user := api.UserRequest{As: account.NormalizeLoginName(args[0])}
@@ -61,6 +61,7 @@ func (a *app) backupGiveUpCommand() *cobra.Command {
 			return a.dismissRecovery(cmd.Context(), user)
 		},
 	})
+	return a.withOwnLogin(cmd, nil)
 }
 
 func (a *app) dismissRecovery(ctx context.Context, user api.UserRequest) error {

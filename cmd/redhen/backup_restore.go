@@ -42,7 +42,7 @@ func (a *app) backupRestoreCommand() *cobra.Command {
 		Use: "restore", Short: "Restore the whole circle from a backup onto a blank box", Args: cobra.NoArgs,
 		Annotations: stdinHelpAnnotation("the backup code, then the keeper's password"),
 		Long: "Restore the whole circle from a backup onto a blank box, which may be running or stopped. Do this\n" +
-			"only if every box of the circle is gone: the new box takes over the public name and the backups.\n" +
+			"only if every box of the circle is gone: the new box takes over the web address and the backups.\n" +
 			"If the command is interrupted, run it again. It exits with 1 if some files could not be restored.\n\n" +
 			"With --background, it copies only the accounts and file lists. Everyone can then log in and open\n" +
 			"any file, while the running box fetches the rest from the backup.",
@@ -57,7 +57,7 @@ func (a *app) backupRestoreCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&f.inBackground, "background", false, "return once everyone can log in, and let the box fetch the files")
 	cmd.Flags().StringArrayVar(&f.alsoFrom, "also-from", nil, alsoFromUsage)
 	cmd.Flags().StringVar(&f.date, "date", "", "restore the backup with this number, or the last one up to this day, or day and time (default: the newest)")
-	cmd.Flags().StringVar(&f.keeper, "keeper", "", "login name of the new box's keeper (default: the keeper whose password you enter)")
+	cmd.Flags().StringVar(&f.keeper, "keeper", "", "username of the new box's keeper (default: the keeper whose password you enter)")
 	cmd.Flags().StringVar(&f.newKeeper, "new-keeper", "", "create a keeper account with this `NAME`, if nobody knows a password")
 	cmd.Flags().StringVar(&f.Place.HouseName, "house", "", "name of this box's house (default: the keeper's old house)")
 	cmd.Flags().StringVar(&f.Place.BoxName, "box", "", "name of this box (default: that of the house's old box)")

@@ -11,7 +11,7 @@ import (
 )
 
 // irreversibleCommands has each command that asks in [app.confirm] or for a house's name, with its old
-// form, words of its warning, and a pattern for the request that cannot be undone. The client
+// form if it has one, words of its warning, and a pattern for the request that cannot be undone. The client
 // calls a route that has an alias by that alias, which older boxes know too.
 var irreversibleCommands = []struct{ line, oldLine, warning, request string }{
 	{"account delete mia", "account remove mia", "deletes the account mia", "DELETE /v1/accounts/mia"},
@@ -28,6 +28,7 @@ var irreversibleCommands = []struct{ line, oldLine, warning, request string }{
 	{"box retire", "retire --confirm mill", "mill at Mill Lane", "POST /v1/retire .*mill"},
 	{"box report-lost oak --as anna", "gone oak --keeper anna --confirm Oak_Road", "Mia's changes", "POST /v1/gone .*Oak Road"},
 	{"box replace oak elm --as anna", "replace oak elm --keeper anna --confirm Oak_Road", "Mia's changes", "POST /v1/gone .*Oak Road"},
+	{"website delete Recipes", "", "goes offline", "DELETE /v1/sites/recipes"},
 	{"box reset", "reset", "technical help", "POST /v1/anew"},
 	{"circle takeover Oak --as anna", "takeover Oak --keeper anna", "are gone", "POST /v1/takeover "},
 	{"circle takeover --keep Oak --as anna", "takeover --keep Oak --keeper anna", "cannot be undone", "POST /v1/keep"},
@@ -48,6 +49,12 @@ func TestConfirm_IrreversibleCommandsNeedYesWithoutATerminal(t *testing.T) {
 			t.Errorf("redhen %s: %+v", c.line, r)
 		}
 		r = box.run(t, c.line+" --yes", strings.NewReader("sesame\n"))
+		if c.oldLine == "" {
+			if !request.MatchString(r.requests) {
+				t.Errorf("redhen %s --yes: %+v", c.line, r)
+			}
+			continue
+		}
 		old := box.run(t, c.oldLine, strings.NewReader("sesame\n"))
 		if sent := request.FindString(r.requests); sent == "" || sent != request.FindString(old.requests) {
 			t.Errorf("redhen %s --yes: %+v\nredhen %s: %+v", c.line, r, c.oldLine, old)

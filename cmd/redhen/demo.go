@@ -32,9 +32,9 @@ func (a *app) demoCommand() *cobra.Command {
 	}
 	cmd.Flags().IntVar(&cfg.NumBoxes, "boxes", 3, "number of houses")
 	cmd.Flags().StringVar(&cfg.Dir, "dir", "", "directory for the demo's data (default: a temporary one)")
-	cmd.Flags().StringVar(&cfg.XDCAppPath, "app", "", "an .xdc file to publish as a site (default: a shopping list)")
+	cmd.Flags().StringVar(&cfg.XDCAppPath, "app", "", "an .xdc file to publish as a website (default: a shopping list)")
 	cmd.Flags().BoolVar(&cfg.ServeOnLAN, "lan", false, "serve the web pages on the local network, so that the QR code works on a phone")
-	cmd.Flags().BoolVar(&cfg.ExitAfterVerify, "once", false, "exit after a file and the sites were read back in every house")
+	cmd.Flags().BoolVar(&cfg.ExitAfterVerify, "once", false, "exit after a file and the websites were read back in every house")
 	cmd.AddCommand(a.fireSimulationCommand())
 	return cmd
 }

@@ -8,7 +8,7 @@ import (
 
 // dismissCommand returns the command "redhen circle dismiss".
 func (a *app) dismissCommand() *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use: "dismiss NAME", Short: "Dismiss the warning about changes that were waiting on a lost box", Args: cobra.ExactArgs(1),
 		Long: "Dismiss the warning about changes that had no copy in another house when their box went offline\n" +
 			"or was removed. NAME is a username or the name of a space, and the command covers all spaces of\n" +
@@ -18,4 +18,5 @@ func (a *app) dismissCommand() *cobra.Command {
 			return a.printSuccessIfOK(err, "Dismissed the warning in all houses.")
 		},
 	}
+	return a.withOwnLogin(cmd, nil)
 }

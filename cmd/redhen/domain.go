@@ -19,14 +19,14 @@ import (
 // domainCommand returns "redhen domain", which manages the circle's public domain name.
 func (a *app) domainCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "domain", Aliases: []string{"name"}, Short: "Show or set the circle's public domain name", Args: cobra.NoArgs,
+		Use: "domain", Aliases: []string{"name"}, Short: "Show or set the circle's web address", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return printResponse(cmd.Context(), a, boxapi.GetDomain, api.None{}, a.printDomainStatus)
 		},
 	}
 	cmd.AddCommand(a.routerTestCommand(), a.domainSetCommand(), a.acceptRelayCommand(), a.leaveRelayCommand(), a.endFormerNameCommand(), a.ctSearchCommand())
 	cmd.AddCommand(&cobra.Command{
-		Use: "remove", Short: "Remove the public name; its records at the DNS provider stay", Args: cobra.NoArgs,
+		Use: "remove", Short: "Remove the web address; its records at the DNS provider stay", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := a.warnOfEndedName(cmd.Context(), ""); err != nil {
 				return err
@@ -35,7 +35,7 @@ func (a *app) domainCommand() *cobra.Command {
 			return a.printSuccessIfOK(err, "Removed the circle's public name. Local access is unaffected. Delete any remaining DNS records at the provider.")
 		},
 	}, &cobra.Command{
-		Use: "home-only on|off", Short: "Set whether the name serves only HTTPS at home, without remote access", Args: cobra.ExactArgs(1),
+		Use: "home-only on|off", Short: "Set whether the web address serves only HTTPS at home, without remote access", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error { return a.setHomeOnly(cmd.Context(), args[0]) },
 	}, &cobra.Command{
 		Use: "visitors on|off", Short: "Set whether this box serves internet visitors itself or only forwards them to other houses", Args: cobra.ExactArgs(1),
@@ -97,9 +97,9 @@ func (f *domainFlags) readRootCAs() error {
 func (a *app) domainSetCommand() *cobra.Command {
 	var f domainFlags
 	cmd := &cobra.Command{
-		Use: "set NAME", Short: "Set the circle's public domain name", Args: cobra.ExactArgs(1),
+		Use: "set NAME", Short: "Set the circle's web address", Args: cobra.ExactArgs(1),
 		Annotations: stdinHelpAnnotation("a token or key"),
-		Long: "Set the circle's public domain name, such as hens.dedyn.io. The easiest way to get a free name\n" +
+		Long: "Set the circle's web address, such as hens.dedyn.io. The easiest way to get a free one\n" +
 			"is the web page “Remote access”, which registers one at desec.io.\n\n" +
 			"Pass the token from desec.io, Duck DNS or Cloudflare on standard input. With your own DNS server,\n" +
 			"pass its TSIG key in base64.\n\n" +
@@ -112,13 +112,13 @@ func (a *app) domainSetCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&f.settings.DNSProvider, "provider", "", "desec, duckdns or cloudflare (default: duckdns for its names, and otherwise desec)")
-	cmd.Flags().BoolVar(&f.settings.HomeOnly, "home-only", false, "use the name only for HTTPS at home, and open no ports")
+	cmd.Flags().BoolVar(&f.settings.HomeOnly, "home-only", false, "use the web address only for HTTPS at home, and open no ports")
 	cmd.Flags().StringVar(&f.settings.Zone, "zone", "", "DNS zone that contains the name (default: the name itself)")
 	cmd.Flags().StringVar(&f.settings.NameServer, "server", "", "DNS server that accepts signed updates (RFC 2136)")
 	cmd.Flags().StringVar(&f.settings.TSIGKeyName, "key-name", "", "TSIG key name for --server")
 	cmd.Flags().StringVar(&f.settings.TSIGAlgorithm, "key-alg", "", "TSIG algorithm for --server (default hmac-sha256)")
 	cmd.Flags().BoolVar(&f.manualDNS, "by-hand", false, "do not update DNS; you maintain the records yourself")
-	cmd.Flags().Uint16Var(&f.settings.Port, "port", 0, "HTTPS port of the name, 443 or 8443 (default: chosen by testing the routers)")
+	cmd.Flags().Uint16Var(&f.settings.Port, "port", 0, "HTTPS port of the web address, 443 or 8443 (default: chosen by testing the routers)")
 	f.addCertificateFlags(cmd)
 	return cmd
 }
@@ -179,7 +179,7 @@ func (a *app) routerTestCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "test", Short: "Test the routers and suggest the easiest way to remote access", Args: cobra.NoArgs,
 		Long: "Test which houses and relays can be reached from the internet. This takes up to 30 seconds.\n" +
-			"Without a public name, each box asks its router to open ports 443 and 8443 for two minutes.",
+			"Without a web address, each box asks its router to open ports 443 and 8443 for two minutes.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			result, err := boxapi.TestRouters.Get(cmd.Context(), a.apiClient())
 			if err != nil {
@@ -203,7 +203,7 @@ func (a *app) acceptRelayCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "relay LINK [LABEL]", Short: "Accept a relay's invitation, with or without a name in its zone", Args: cobra.RangeArgs(1, 2),
 		Long: "Accept a relay's invitation. To test the relay first, run redhen relay check LINK.\n\n" +
-			"With LABEL, the circle's public name becomes LABEL.ZONE. The relay's operator controls that name,\n" +
+			"With LABEL, the circle's web address becomes LABEL.ZONE. The relay's operator controls that name,\n" +
 			"and could impersonate the circle, collect passwords and read files with them.\n\n" +
 			"Without LABEL, the circle only uses the relay. With a name at desec.io, the operator cannot\n" +
 			"impersonate it. An operator always sees names, addresses, times and amounts of traffic.",
@@ -252,7 +252,7 @@ func (a *app) leaveRelayCommand() *cobra.Command {
 
 func (a *app) endFormerNameCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "end NAME", Short: "Stop serving a former name, and log out the apps that still use it", Args: cobra.ExactArgs(1),
+		Use: "end NAME", Short: "Stop serving a former web address, and log out the apps that still use it", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := a.warnOfEndedName(cmd.Context(), args[0]); err != nil {
 				return err
@@ -265,8 +265,8 @@ func (a *app) endFormerNameCommand() *cobra.Command {
 
 func (a *app) ctSearchCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "ct-search URL|default|off", Short: "Choose the Certificate Transparency search that watches the public name", Args: cobra.ExactArgs(1),
-		Long: "Choose where the circle searches daily for certificates that others have obtained for its name.\n" +
+		Use: "ct-search URL|default|off", Short: "Choose the Certificate Transparency search that watches the web address", Args: cobra.ExactArgs(1),
+		Long: "Choose where the circle searches daily for certificates that others have obtained for its web address.\n" +
 			"URL is the base URL of a service with the API of Cert Spotter, which is the default.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			request := boxapi.CTSearchRequest{CTSearch: args[0]}

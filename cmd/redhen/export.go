@@ -30,7 +30,7 @@ func (a *app) exportCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "export SPACE DIR", Short: "Copy files, an album, a website or a bucket to a plain folder", Args: cobra.ExactArgs(2),
 		Long: "Export a person's files, an album, a website, a bucket or a service's data to DIR, which must be\n" +
-			"new or empty. SPACE is a login name, or the name or title of one of the others.",
+			"new or empty. SPACE is a username, or the name or title of one of the others.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var newDirs []string // the folders that the export creates, innermost first
 			for dir := filepath.Clean(args[1]); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
@@ -79,8 +79,8 @@ func (a *app) exportCommand() *cobra.Command {
 			return a.printSuccess("%s", text)
 		},
 	}
-	cmd.Flags().BoolVar(&all, "all", false, "export everything of the person whose login name is SPACE")
-	return cmd
+	cmd.Flags().BoolVar(&all, "all", false, "export everything of the person whose username is SPACE")
+	return a.withOwnLogin(cmd, nil)
 }
 
 // exportFinishers add files to the export of one kind of space. Each returns a sentence about what

@@ -24,6 +24,7 @@ var fakeAnswers = map[string]string{
 	"GET /v1/spaces":           `[{"name":"anna"}]`,
 	"GET /v1/spaces/anna/tree": `[{"name":"a.txt","path":"/a.txt"}]`,
 	"GET /v1/services":         `[{"name":"git"}]`,
+	"GET /v1/sites":            `[{"name":"recipes","title":"Recipes","makers":["anna"]}]`,
 	"GET /v1/status":           `{"houses":[{"name":"Oak Road","boxes":[{"name":"oak"}]},{"name":"$(touch x)"},{"name":"Oak\u001b[2J"}]}`,
 	"GET /v1/gone":             `{"lost":"Mia's changes may be lost.","confirm":"Oak Road"}`,
 	"GET /v1/unsent":           `{"notes":1}`,

@@ -36,7 +36,7 @@ func (a *app) flashCommand() *cobra.Command {
 		Annotations: stdinHelpAnnotation("the Wi-Fi password"),
 		Long: "Write an image to TARGET, which is an SD card's device or a file, and verify it by reading it\n" +
 			"back. Everything on TARGET is erased. Without settings, the box waits for somebody to claim it\n" +
-			"on its web page. With a ticket, it joins automatically when plugged in. Its recipient then\n" +
+			"on its web page. With an invitation, it joins automatically when plugged in. Its recipient then\n" +
 			"needs the printable gift sheet, which this command also creates.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if f.imagePath == "" {
@@ -53,11 +53,11 @@ func (a *app) flashCommand() *cobra.Command {
 	flags.BoolVar(&f.allowUnsigned, "unsigned", false, "do not verify the image's signature")
 	flags.StringVar(&f.settingsFile, "settings", "", "settings file written by redhen invite gift")
 	flags.StringVar(&f.giftCardPath, "sheet", "", "file to create for the printable gift sheet; it must not exist (default gift-card.html, if nobody has a code for the box yet)")
-	flags.StringVar(&f.circleName, "circle", "", "name of the circle to create or, with a ticket, to join")
+	flags.StringVar(&f.circleName, "circle", "", "name of the circle to create or, with an invitation, to join")
 	flags.StringVar(&f.houseName, "house", "", "name of the house that will have the box")
 	flags.StringVar(&f.boxName, "box", "", "name of the box")
-	flags.StringVar(&f.keeperName, "keeper", "", "login name of the box's keeper")
-	flags.StringVar(&f.joinTicket, "ticket", "", "ticket with which the box joins a circle")
+	flags.StringVar(&f.keeperName, "keeper", "", "username of the box's keeper")
+	flags.StringVar(&f.joinTicket, "ticket", "", "invitation with which the box joins a circle")
 	flags.StringVar(&f.timeZone, "time-zone", "", "time zone, such as Europe/Berlin")
 	flags.StringVar(&f.wifiSSID, "wifi", "", "name (SSID) of the Wi-Fi network")
 	flags.StringVar(&f.wifiCountry, "country", "", "two-letter country code for Wi-Fi")

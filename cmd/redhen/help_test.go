@@ -121,11 +121,22 @@ func TestFlags_KeeperNamesOnlyTheKeeperOfANewBox(t *testing.T) {
 	}
 }
 
+// The names of commands and flags, such as --ticket, are promised and therefore exempt.
+func TestHelp_UsesTheWordsOfThePages(t *testing.T) {
+	otherWord := regexp.MustCompile(`(^|[^-/])\b((?i:tickets?|trash|sites?)|(public|login)\s+(domain\s+)?names?)\b`)
+	for _, cmd := range visibleCommands(newCommandTree()) {
+		if found := otherWord.FindString(cmd.Short + "\n" + cmd.Long + "\n" + cmd.UsageString()); found != "" {
+			t.Errorf("%s --help says %q; the pages say invitation, Recently deleted, web address, username and website", cmd.CommandPath(), found)
+		}
+	}
+}
+
 func TestUnknownCommands_SuggestTheNearOne(t *testing.T) {
 	for line, want := range map[string]string{
 		"statsu":           "status",
 		"users":            "account",
 		"Users --nonsense": "account",
+		"upload":           "redhen account upload\n\tredhen service upload\n\tredhen website publish",
 		"reboot":           "redhen box restart",
 		"upgrade":          "redhen box update\n\tredhen service update",
 		"selftes":          "redhen box selftest",

@@ -32,7 +32,7 @@ func (a *app) importCommand() *cobra.Command {
 		Long: "Import the photos and videos from folders and ZIP files into a person's files, sorted by year\n" +
 			"and month. Name all parts of an export together, or their folder. The command first shows what\n" +
 			"it found and asks for confirmation. It skips files that already exist, so running it again\n" +
-			"resumes an interrupted import.",
+			"resumes an interrupted import. For other kinds of files, use redhen account upload.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if (len(args) == 0) == (undo == "") {
 				return &usageError{errors.New("specify a folder or ZIP files, or an import to --undo")}

@@ -39,7 +39,7 @@ func (a *app) inviteCommand() *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&pending, "pending", false, "list the waiting boxes and the open invitations")
 	cmd.Flags().StringVar(&approve, "approve", "", "admit the waiting box with this name or ID")
-	cmd.Flags().StringVar(&reject, "reject", "", "reject the waiting box with this name or ID, and revoke its ticket unless it is a gift")
+	cmd.Flags().StringVar(&reject, "reject", "", "reject the waiting box with this name or ID, and revoke its invitation unless it is a gift")
 	cmd.Flags().StringVar(&revoke, "revoke", "", "revoke the invitation with this ID")
 	cmd.MarkFlagsMutuallyExclusive("pending", "approve", "reject", "revoke")
 	cmd.AddCommand(
@@ -51,8 +51,9 @@ func (a *app) inviteCommand() *cobra.Command {
 			RunE: func(cmd *cobra.Command, _ []string) error { return a.printPendingInvites(cmd.Context()) },
 		},
 		oneArgumentCommand("approve BOX", "Let a waiting box join, after you have compared the words", a.approveBox),
-		oneArgumentCommand("reject BOX", "Reject a waiting box, and cancel its ticket unless it is a gift", a.rejectBox),
-		oneArgumentCommand("cancel ID", "Cancel an invitation or a gift", a.cancelInvitation),
+		oneArgumentCommand("reject BOX", "Reject a waiting box, and cancel its invitation unless it is a gift", a.rejectBox),
+		oneArgumentCommand("cancel ID", "Cancel the invitation for a box, or a gift", a.cancelInvitation),
+		a.inviteWithdrawCommand(),
 		oneArgumentCommand("extend ID", "Give a gift another 30 days to join", a.extendGift),
 	)
 	return cmd
@@ -77,14 +78,14 @@ func (a *app) inviteBoxCommand() *cobra.Command {
 	var request boxapi.InviteBoxRequest
 	var validFor time.Duration
 	cmd := &cobra.Command{
-		Use: "box", Short: "Create a ticket, which is an invitation for one box", Args: cobra.NoArgs,
+		Use: "box", Short: "Create an invitation for one box", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			request.LifetimeSeconds = int64(math.Ceil(validFor.Seconds())) // rounds up, because zero means ten minutes
 			return printResponse(cmd.Context(), a, boxapi.InviteBox, request, func(w io.Writer, t boxapi.Ticket) { a.printTicket(w, t, request.AutoApprove) })
 		},
 	}
 	cmd.Flags().BoolVar(&request.AutoApprove, "auto-approve", false, "admit the box without approval, for scripts and gifts")
-	cmd.Flags().DurationVar(&validFor, "valid-for", 0, "how long the ticket is valid (default 10m)")
+	cmd.Flags().DurationVar(&validFor, "valid-for", 0, "how long the invitation is valid (default 10m)")
 	return cmd
 }
 

@@ -17,7 +17,7 @@ import (
 func (a *app) joinCommand() *cobra.Command {
 	var j boxapi.JoinRequest
 	cmd := &cobra.Command{
-		Use: "join TICKET", Short: "Join an existing circle with a new box", Args: cobra.MinimumNArgs(1),
+		Use: "join INVITATION", Short: "Join an existing circle with a new box", Args: cobra.MinimumNArgs(1),
 		Annotations: stdinHelpAnnotation("the password"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if err := cmp.Or(a.apiClient().Check(api.Declaration(boxapi.JoinCircle)), requireFlags(cmd, "house", "box", "keeper")); err != nil {

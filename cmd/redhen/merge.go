@@ -22,14 +22,14 @@ func (a *app) mergeCommand() *cobra.Command {
 	var agree, cancelMerge, isDryRun bool
 	var approve, reject string
 	cmd := &cobra.Command{
-		Use: "merge [TICKET]", Short: "Merge two circles without erasing anything",
+		Use: "merge [INVITATION]", Short: "Merge two circles without erasing anything",
 		Annotations: stdinHelpAnnotation("the password of the keeper who signs"),
 		Long: "Merge two circles without erasing anything. The inviting circle keeps its name.\n\n" +
 			"  inviting:  redhen invite box\n" +
-			"  joining:   redhen circle merge TICKET --dry-run     preview; changes nothing\n" +
-			"  joining:   redhen circle merge TICKET --as LOGIN    ask to join\n" +
-			"  inviting:  redhen circle merge --approve CIRCLE     if both sides show the same words\n" +
-			"  joining:   redhen circle merge --agree --as LOGIN   each other keeper\n\n" +
+			"  joining:   redhen circle merge INVITATION --dry-run   preview; changes nothing\n" +
+			"  joining:   redhen circle merge INVITATION --as LOGIN  ask to join\n" +
+			"  inviting:  redhen circle merge --approve CIRCLE       if both sides show the same words\n" +
+			"  joining:   redhen circle merge --agree --as LOGIN     each other keeper\n\n" +
 			"The rest is automatic. Without arguments, redhen circle merge shows the progress and the words to\n" +
 			"compare.",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -37,7 +37,7 @@ func (a *app) mergeCommand() *cobra.Command {
 			m.TicketText, m.KeeperLogin = strings.Join(args, " "), account.NormalizeLoginName(m.KeeperLogin)
 			switch {
 			case m.TicketText != "" && (agree || cancelMerge || approve+reject != ""):
-				return &usageError{errors.New("a ticket can be combined only with --as or --dry-run")}
+				return &usageError{errors.New("an invitation can be combined only with --as or --dry-run")}
 			case m.TicketText != "" && (isDryRun || a.isOldName && m.KeeperLogin == ""):
 				return a.previewMerge(ctx, m.TicketText)
 			case m.TicketText != "":
@@ -61,7 +61,7 @@ func (a *app) mergeCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&m.KeeperLogin, "as", "", "`LOGIN` of the keeper who signs")
-	cmd.Flags().BoolVar(&isDryRun, "dry-run", false, "only show what a merge with this ticket would do")
+	cmd.Flags().BoolVar(&isDryRun, "dry-run", false, "only show what a merge with this invitation would do")
 	cmd.Flags().BoolVar(&agree, "agree", false, "agree to the merge that another keeper requested")
 	cmd.Flags().BoolVar(&cancelMerge, "cancel", false, "cancel the merge")
 	cmd.Flags().StringVar(&approve, "approve", "", "accept the waiting circle with this name or ID")

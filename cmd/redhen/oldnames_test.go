@@ -21,6 +21,7 @@ func TestOldNames_AllCommandsAndFlagsStillExist(t *testing.T) {
 	for _, file := range files {
 		for _, line := range findAll(`(?m)^redhen(.*)`, readText(t, file)) {
 			checked++
+			line = strings.ReplaceAll(line, "TICKET", "INVITATION") // the same argument under its current name
 			usage, flags, _ := strings.Cut(line+" ", " : ")
 			cmd, arguments, err := root.Find(strings.Fields(usage))
 			want := strings.Fields(strings.Replace(cmd.Use, "[flags]", "", 1))[1:]

@@ -11,7 +11,7 @@ import (
 )
 
 func (a *app) passwordOnlyAtHomeCommand() *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use: "password-only-at-home LOGIN [on|off]", Short: "Show or set whether a password is refused from the internet", Args: cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			var setting boxapi.PasswordOnlyAtHome
@@ -29,6 +29,10 @@ func (a *app) passwordOnlyAtHomeCommand() *cobra.Command {
 			return a.printResult(setting, func(w io.Writer) { printPasswordOnlyAtHome(w, setting) })
 		},
 	}
+	return a.withOwnLogin(cmd, func(_ *cobra.Command, args []string) bool {
+		isSetting := strings.EqualFold(args[0], "on") || strings.EqualFold(args[0], "off")
+		return len(args) == 1 && isSetting && !strings.EqualFold(args[0], a.remote.Login)
+	})
 }
 
 func printPasswordOnlyAtHome(w io.Writer, s boxapi.PasswordOnlyAtHome) {

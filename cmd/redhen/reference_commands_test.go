@@ -169,7 +169,7 @@ func TestCheckCommandLine_FindsMistakes(t *testing.T) {
 		`redhen lock status`:                               "old name",
 		`redhen invite --pending`:                          "old flag",
 		`redhen backup code --keeper=anna`:                 "old flag",
-		`redhen export SPACE`:                              "usage: redhen",
+		`redhen export A B C`:                              "usage: redhen",
 		"redhen status \\\n  --nonsense":                   "unknown flag",
 		`echo PASSWORD | ./redhen --state DIR found`:       "old name",
 		`redhen status && REDHEN_STATE=DIR redhen marry &`: "old name",

@@ -50,6 +50,7 @@ var remoteCommandLines = []string{
 	"box directories", "box directories check", "box unsent delete", "box retire", "account delete mia --yes",
 	"backup give-up anna", "backup disk format d", "backup partner delete-old p --yes",
 	"website list", "website publish s .", "website audience s circle", "website undo s",
+	"account upload .", "account reset-link mia", "invite withdraw Mia", "website delete s --yes",
 }
 
 // atMachineCommandLines says why each of these commands needs the box's own machine.

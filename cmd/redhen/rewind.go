@@ -36,7 +36,7 @@ func (a *app) rewindCommand() *cobra.Command {
 			"undo it. Run it again if it was interrupted. Without TIME, it lists the recent bursts of changes.\n\n" +
 			"Access that was withdrawn stays withdrawn unless --reopen names its kind: deleted (from a shared\n" +
 			"place), moved (out of one), hidden (photos) or rights (to calendars and address books).\n\n" +
-			"SPACE is a login name, or the name or title of an album. TIME is an age such as 2h, a local time\n" +
+			"SPACE is a username, or the name or title of an album. TIME is an age such as 2h, a local time\n" +
 			"such as \"yesterday 14:00\" or \"2026-12-28 14:02\", or is in RFC 3339 format.",
 		RunE: func(cmd *cobra.Command, args []string) error { return c.run(cmd.Context(), args[0], args[1:]) },
 	}
@@ -47,7 +47,23 @@ func (a *app) rewindCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&c.isDryRun, "dry-run", false, "only show what would change")
 	cmd.Flags().BoolVar(&c.assumeYes, "yes", false, "start without asking")
 	cmd.Flags().BoolVar(&c.dismiss, "dismiss", false, "dismiss the notice about a burst of changes")
-	return cmd
+	return a.withOwnLogin(cmd, c.isOnlyTime)
+}
+
+// isOnlyTime reports whether args are a time without a space. An album may have a date as its title, so
+// a known space takes precedence.
+func (c *rewindCommand) isOnlyTime(cmd *cobra.Command, args []string) bool {
+	if _, err := rewind.ParseTime(strings.Join(args, " "), time.Now()); err != nil {
+		return false
+	}
+	all, err := fileapi.ListSpaces.Get(cmd.Context(), c.apiClient())
+	if err != nil {
+		return false // selectSpace reports a lasting error
+	}
+	name := strings.TrimSpace(args[0])
+	return !slices.ContainsFunc(all, func(sp fileapi.Space) bool {
+		return strings.EqualFold(sp.Name, name) || strings.EqualFold(sp.Title, name)
+	})
 }
 
 func (c *rewindCommand) run(ctx context.Context, space string, timeWords []string) (err error) {

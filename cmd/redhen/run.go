@@ -81,7 +81,7 @@ func (a *app) runCommand() *cobra.Command {
 	cmd.Flags().DurationVar(&f.absenceHour, "absence-hour", 0, "length of each of the 72 hours after which an offline box's copies are made elsewhere (default 1h)")
 	cmd.Flags().DurationVar(&f.certCheckInterval, "renew-look", 0, "interval between certificate checks (default 10m)")
 	cmd.Flags().DurationVar(&f.alertDelay, "alarm-hour", 0, "how long a critical fault must last before an alert is sent (default 1h)")
-	cmd.Flags().StringVar(&f.fallbackIssuer, "demo-issuer", "", "OpenID Connect issuer while the circle has no public name")
+	cmd.Flags().StringVar(&f.fallbackIssuer, "demo-issuer", "", "OpenID Connect issuer while the circle has no web address")
 	cmd.Flags().BoolVar(&f.exitWithParent, "with-parent", false, "exit when standard input is closed")
 	cmd.Flags().MarkHidden("promote-after") // MarkHidden cannot fail, because these flags are defined above
 	cmd.Flags().MarkHidden("absence-hour")

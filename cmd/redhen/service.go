@@ -26,7 +26,7 @@ const noIssuerText = "none, because the circle has no public name (see redhen do
 func (a *app) serviceCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "service", Short: "Run programs on the boxes, such as Gitea or Vaultwarden", Args: cobra.NoArgs,
-		Long: "Run programs on the boxes, or give a program that runs elsewhere a login, a public name and a bucket.",
+		Long: "Run programs on the boxes, or give a program that runs elsewhere a login, a web address and a bucket.",
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(
@@ -45,7 +45,7 @@ func (a *app) serviceCommand() *cobra.Command {
 // managerCommand returns a command that requires --as and the arguments that use names.
 func managerCommand(use, short string, run func(ctx context.Context, as string, args []string) error) *cobra.Command {
 	cmd := &cobra.Command{Use: use, Short: short, Args: cobra.ExactArgs(strings.Count(use, " "))}
-	as := cmd.Flags().String("as", "", "`LOGIN` of a manager of the service (required without --address)")
+	as := cmd.Flags().String("as", "", "`LOGIN` of a manager of the service (required at the box)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if slices.ContainsFunc(args, func(arg string) bool { return strings.Trim(arg, "./") == "" }) { // these would change the request's path
 			return &usageError{fmt.Errorf("usage: %s", cmd.UseLine())}
@@ -109,9 +109,9 @@ func (a *app) serviceSetCommand() *cobra.Command {
 	addServiceSettingsFlags(cmd, &r.ServiceSettings)
 	cmd.Flags().StringVar(&r.AddDomain, "add-domain", "", "custom domain to add")
 	cmd.Flags().StringVar(&r.RemoveDomain, "remove-domain", "", "custom domain to remove")
-	cmd.Flags().StringVar(&r.AddManager, "add-manager", "", "login name of a manager to add")
-	cmd.Flags().StringVar(&r.RemoveManager, "remove-manager", "", "login name of a manager to remove")
-	cmd.Flags().BoolVar(&r.UsesCurrentName, "use-current-name", false, "move the login from a former public name to the current one")
+	cmd.Flags().StringVar(&r.AddManager, "add-manager", "", "username of a manager to add")
+	cmd.Flags().StringVar(&r.RemoveManager, "remove-manager", "", "username of a manager to remove")
+	cmd.Flags().BoolVar(&r.UsesCurrentName, "use-current-name", false, "move the login from a former web address to the current one")
 	cmd.MarkFlagsOneRequired("audience", "redirect", "logout-redirect", "client-type", "open-path", "email-domain", "use-current-name",
 		"add-domain", "remove-domain", "add-manager", "remove-manager")
 	return cmd

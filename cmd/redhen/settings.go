@@ -26,11 +26,11 @@ func (a *app) settingsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "settings FILE", Short: "Show the settings that a box would read from a file on its SD card", Args: cobra.ExactArgs(1),
 		Long: "Show the settings that a box would read from a file on its SD card: redhen.toml, redhen-wifi.txt,\n" +
-			"or a file written by Raspberry Pi Imager. Passwords, tickets and codes are shown only with\n" +
+			"or a file written by Raspberry Pi Imager. Passwords, invitations and codes are shown only with\n" +
 			"--secrets.",
 		RunE: func(_ *cobra.Command, args []string) error { return a.printSettings(args[0], showSecrets) },
 	}
-	cmd.Flags().BoolVar(&showSecrets, "secrets", false, "also show passwords, tickets and codes")
+	cmd.Flags().BoolVar(&showSecrets, "secrets", false, "also show passwords, invitations and codes")
 	return cmd
 }
 

@@ -86,7 +86,7 @@ func (a *app) refoundCommand() *cobra.Command {
 		Use: "recreate NAME", Short: "Create a new circle from the data of a box that was split off or declared stolen", Args: cobra.ExactArgs(1),
 		Annotations: stdinHelpAnnotation("the keeper's password"),
 		Long: "Create a circle called NAME from the data of a box that was split off or declared stolen.\n" +
-			"Accounts, passwords and files are kept. The public name and links stay with the old circle.\n" +
+			"Accounts, passwords and files are kept. The web address and links stay with the old circle.\n" +
 			"Boxes that were split off together with this one join the new circle.",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if err := requireFlags(cmd, "as"); err != nil {

@@ -28,7 +28,7 @@ var synonyms = map[string]string{
 	"exec":         "shell sh",
 	"export":       "download get pull",
 	"fetch":        "get",
-	"import":       "upload photos takeout",
+	"import":       "photos takeout",
 	"install":      "deploy",
 	"keeper":       "admin admins owner",
 	"list":         "ls show",
@@ -39,6 +39,7 @@ var synonyms = map[string]string{
 	"reject":       "deny decline",
 	"remove":       "rm del delete uninstall",
 	"report-lost":  "lost stolen",
+	"reset-link":   "reset forgot",
 	"restart":      "reboot",
 	"retire":       "leave",
 	"rewind":       "undo revert",
@@ -49,8 +50,10 @@ var synonyms = map[string]string{
 	"shutdown":     "poweroff halt stop",
 	"status":       "health info state",
 	"update":       "upgrade",
+	"upload":       "put files documents",
 	"wait":         "sync",
 	"website":      "sites web",
+	"withdraw":     "uninvite",
 	"write":        "flash burn",
 }
 

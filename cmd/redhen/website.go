@@ -44,7 +44,7 @@ func (a *app) websiteCommand() *cobra.Command {
 		o.addEditorFlag(cmd)
 	}
 	cmd := &cobra.Command{Use: "website", Short: "Publish a folder as a website"}
-	cmd.AddCommand(list, publish, audience, undo)
+	cmd.AddCommand(list, publish, audience, undo, o.deleteCommand())
 	return cmd
 }
 
