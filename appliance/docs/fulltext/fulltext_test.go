@@ -67,7 +67,8 @@ func TestSearch_RanksTheBetterSectionFirst(t *testing.T) {
 		{"heading", "plum", "Pear: plum plum", "Plum: pear pear"},
 		{"heading without other words", "plum", "Plum and cherry: pear", "Plum: pear"},
 		{"typed word before synonym", "picture", "A1: photo", "A2: picture"},
-		{"close terms", "plum cherry", "A1: plum " + gap + "cherry", "A2: plum cherry " + gap},
+		{"close terms", "plum cherry", "A1: " + gap + "plum " + gap + "cherry", "A2: " + gap + "plum cherry " + gap},
+		{"early term", "plum", "A1: " + gap + "plum", "A2: plum " + gap},
 		{"short text", "plum", "A1: plum " + gap, "A2: plum"},
 	} {
 		results := newTestIndex("en", c.worse, c.better, "A3: apple pear", "A4: apple pear").Search(c.query)

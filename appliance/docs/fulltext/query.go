@@ -16,7 +16,7 @@ const (
 // The weights say how much another term counts, compared with the term that was typed.
 const (
 	synonymWeight = 0.85
-	relatedWeight = 0.6
+	relatedWeight = 0.45
 	partialWeight = 0.6 // a longer word, or a word with another spelling
 )
 

@@ -7,29 +7,31 @@ import (
 	"strings"
 )
 
-// These parameters were tuned with a few hundred questions about redhen's manual.
+// These parameters were tuned with about 250 model-written questions about redhen's manual.
 const (
-	saturation          = 1.5 // BM25's k1
-	lengthNormalization = 0.6 // BM25's b
+	saturation          = 2.0 // BM25's k1
+	lengthNormalization = 0.5 // BM25's b
 
 	// rarityExponent is below 1, because the rarest word of a question is often a mere circumstance.
-	rarityExponent = 0.7
+	rarityExponent = 0.5
 
 	// An occurrence in one of these fields counts as this many occurrences in the text.
 	headingWeight   = 4.0
 	contextWeight   = 2.0
 	linkLabelWeight = 1.5
+	leadWeight      = 1.5 // the first terms of the text, which usually say what it is about
 
 	// These parts are added to the BM25F score, which has the weight 1.
-	headingBonus = 0.5 // the heading says what the question says, and little else
-	passageBonus = 0.3 // the terms are close to each other
-	pageBonus    = 0.5 // the rest of the page has the terms too
+	headingBonus = 0.6  // the heading says what the question says, and little else
+	passageBonus = 0.45 // the terms are close to each other
+	pageBonus    = 0.5  // the rest of the page has the terms too
 
 	// samePageFactor lowers the score of a section once for each better section of its page.
 	samePageFactor = 0.93
 )
 
 const (
+	leadTerms    = 15
 	passageWords = 24
 	excerptWords = 32
 )
@@ -86,19 +88,12 @@ func (x *Index) Search(query string) (results []Result) {
 	return results
 }
 
-// weighTerms expands the terms of a question, and weighs them by their inverse document frequency.
-// A term and its synonyms count as one, so a rare word for a common thing gets no great weight.
+// weighTerms expands the terms of a question, and gives each its share.
 func (x *Index) weighTerms(query string) (terms []queryTerm) {
 	total := 0.0
 	for _, w := range x.parseQuery(query) {
 		term := queryTerm{expansion: x.expand(w.stem)}
-		matches := 0.0
-		for _, s := range x.sections {
-			weight := max(term.best(s.heading), term.best(s.text))
-			matches += weight * weight
-		}
-		idf := math.Log(1 + (float64(len(x.sections))-matches+0.5)/(matches+0.5))
-		term.importance = math.Pow(idf, rarityExponent)
+		term.importance = x.importance(term.expansion)
 		total += term.importance
 		terms = append(terms, term)
 	}
@@ -106,6 +101,18 @@ func (x *Index) weighTerms(query string) (terms []queryTerm) {
 		terms[i].importance /= total
 	}
 	return terms
+}
+
+// importance weighs a term by its inverse document frequency. A term and its synonyms count as one,
+// so a rare word for a common thing gets no great weight.
+func (x *Index) importance(term expansion) float64 {
+	matches := 0.0
+	for _, s := range x.sections {
+		weight := max(term.best(s.heading), term.best(s.text))
+		matches += weight * weight
+	}
+	idf := math.Log(1 + (float64(len(x.sections))-matches+0.5)/(matches+0.5))
+	return math.Pow(idf, rarityExponent)
 }
 
 // best returns the weight of the best match in a field.
@@ -154,6 +161,7 @@ func (x *Index) scoreTerm(s *indexedSection, term expansion) float64 {
 	frequency += headingWeight * term.best(s.heading)
 	frequency += contextWeight * term.best(s.context)
 	frequency += linkLabelWeight * term.best(s.linkLabels)
+	frequency += leadWeight * term.best(s.text[:min(len(s.text), leadTerms)])
 	return frequency / (frequency + saturation)
 }
 
