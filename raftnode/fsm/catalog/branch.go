@@ -338,7 +338,8 @@ func (b *branchDiff) mergeTrashedDir(dir NodeID) (last []WriteID) {
 			last = ids
 		}
 	}
-	return last
+	removed, _, _ := b.source.retainedEntry(dir)
+	return b.mergeLeftOut(removed, dir, last)
 }
 
 // mergeTrash emits the writes that merge the entries in the trash of the diverged state (source)

@@ -32,14 +32,14 @@ func removedDirsPrefix(dir NodeID, name string) []byte {
 	return append([]byte{tableRemovedDirs}, sum[:16]...)
 }
 
-// recordRemovedDir lets later writes find the directory e, which this write removes, by its name.
-func (t *writeTxn) recordRemovedDir(e Entry) {
+// recordRemovedDir lets later writes find the removed directory e by its name.
+func (t *writeTxn) recordRemovedDir(e Entry, removedAt int64) {
 	if !e.IsDir || !t.isLevel6() {
 		return
 	}
-	key := binary.BigEndian.AppendUint64(removedDirsPrefix(e.Dir, e.Name), ^uint64(t.meta.CatalogTime))
+	key := binary.BigEndian.AppendUint64(removedDirsPrefix(e.Dir, e.Name), ^uint64(removedAt))
 	t.tx.Put(key, e.Node[:])
-	t.scheduleExpiry(t.meta.CatalogTime+RetentionPeriod, key)
+	t.scheduleExpiry(removedAt+RetentionPeriod, key)
 }
 
 // findRemovedDir returns the directory in the trash that was last at the path names below dir, and that
@@ -128,4 +128,32 @@ func (t *writeTxn) leaveOutOfPhotos(e *Entry) {
 		props = restriction
 	}
 	e.DeadProps = props
+}
+
+// isNewlyLeftOut reports whether the source has left its directory e out of Photos with a write that the
+// target lacks.
+func (b *branchDiff) isNewlyLeftOut(e Entry) bool {
+	if !b.source.isLeftOutDir(e) {
+		return false
+	}
+	if change, ok := b.source.propVersions(e.Node)[notInPhotosProp]; ok && !b.target.IsCommitted(change.Write) {
+		return true
+	}
+	marker, hasMarker := b.source.entryByName(e.Node, noMediaName)
+	return hasMarker && !b.target.IsCommitted(marker.VersionID)
+}
+
+// mergeLeftOut emits the write that leaves the target's directory n out of Photos, if the source has
+// removed it in that state as e. A removal merges no other property. The write follows those in after.
+func (b *branchDiff) mergeLeftOut(e Entry, n NodeID, after []WriteID) []WriteID {
+	t, isLive := b.target.EntryByNodeID(n)
+	if b.targetFormatLevel < 6 || !isLive || b.target.isLeftOutDir(t) || !b.isNewlyLeftOut(e) {
+		return after
+	}
+	w := Write{ID: b.syntheticID("left out", n), Author: e.Author, DependsOn: after, Op: Op{Kind: SetProps, Dir: t.Dir, Name: t.Name, Node: t.Node}}
+	setPropChanges(&w.Op, t.DeadProps, []propChange{{name: notInPhotosProp, value: []byte("1")}})
+	if ids := b.emitWrite(w); ids != nil {
+		return ids
+	}
+	return after
 }

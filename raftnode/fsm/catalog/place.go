@@ -135,7 +135,7 @@ func (t *writeTxn) moveToTrash(e Entry) {
 	t.meta.Stats.RetainedBytes += e.Size
 	t.dropLock(e.Node)
 	t.putTrashEntry(TrashEntry{Entry: e})
-	t.recordRemovedDir(e)
+	t.recordRemovedDir(e, t.meta.CatalogTime)
 }
 
 func (t *writeTxn) putTrashEntry(r TrashEntry) {

@@ -282,6 +282,7 @@ func (r *repairTxn) recomputeTotals() {
 			var row TrashEntry
 			r.get(key, &row)
 			countRetained(key, e.Size, row.expiresAt())
+			r.recordRemovedDir(e, at.RemovedAt)
 		}
 	})
 	r.forEachRow(tableVersions, func(k, b []byte) {
