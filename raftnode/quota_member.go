@@ -175,8 +175,10 @@ func (ss *spaceRegistry) countMemberUsage(ctx context.Context) bool {
 		if rep := ss.core.replicas.get(id); rep != nil {
 			version += fmt.Sprint(" ", rep.AppliedIndex())
 		}
+		version += ss.Space(id).versionOfOriginals(folders)
 		usage.update(id, version, func() (map[ident.AccountID]int64, error) {
 			r, err := ss.Space(id).readOnce(ctx, readRequest{Shard: id, Kind: readKindMemberBytes, MemberFolders: folders})
+			ss.Space(id).subtractOwnCopies(r.BytesByMember)
 			return r.BytesByMember, err
 		})
 	}
@@ -229,7 +231,7 @@ func (s *Space) chargeMember(author ident.AccountID, op catalog.Op) (finish func
 			isMember = s.isMemberWrite(v, author)
 		})
 	}
-	if !isMember {
+	if !isMember || s.copiesOwnFile(author, op) {
 		return func() {}
 	}
 	return s.core.quotaEnforcer.memberUsage.beginWrite(s.id, author, op.Content.Size)

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"redhen/provision/ident"
+	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/storage/chunk"
 	"redhen/raftnode/storage/manifest"
@@ -212,11 +213,15 @@ func (s *Space) checkQuota(author ident.AccountID, size int64) error {
 // checkQuotaForCopy is like checkQuota for file content that someone other than the owner of this
 // space copies into it from another space by reference, without uploading it. Content that the
 // owner copies in this way is not checked, because it already counts against the owner's quota.
-func (s *Space) checkQuotaForCopy(author ident.AccountID, c *manifest.Content) error {
+func (s *Space) checkQuotaForCopy(author ident.AccountID, op catalog.Op) error {
+	c := op.Content
 	if c == nil || len(c.Chunks) == 0 || s.uploads.isAwaitingWrite(*c) {
 		return nil
 	}
 	for _, a := range s.limitingQuotas(author) {
+		if a.isMember && s.copiesOwnFile(author, op) {
+			continue
+		}
 		if (a.isMember || a.user != author) && c.Size > a.LimitBytes-a.UsedBytes {
 			return s.newQuotaExceededError(a, author)
 		}

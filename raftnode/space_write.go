@@ -46,7 +46,7 @@ func (s *Space) Write(ctx context.Context, author ident.AccountID, op catalog.Op
 		return out, 0, ErrNotEnoughHouses // fail before the write is stored anywhere, so that it cannot take effect later
 	}
 	chargedUser := op.ChargedUser(author)
-	if err := s.checkQuotaForCopy(chargedUser, op.Content); err != nil {
+	if err := s.checkQuotaForCopy(chargedUser, op); err != nil {
 		return out, 0, err
 	}
 	finishCharge := s.chargeMember(chargedUser, op)
