@@ -86,3 +86,25 @@ func TestCommand_IsVisibleAtASlowBoxWhenItReturns(t *testing.T) {
 		})
 	})
 }
+
+// A caller that gave up on a committed command would tell the user that the change has failed.
+func TestCommand_SucceedsIfTheContextEndsAfterTheCommit(t *testing.T) {
+	withCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		waitForVoterCount(t, ctx, c, ident.CircleShard, 3)
+		slow := c.Box("a")
+		if slow == waitForLeader(t, ctx, c, ident.CircleShard) {
+			slow = c.Box("b")
+		}
+		resume := slow.Node.StallApply(ident.CircleShard)
+		defer resume()
+		impatient, cancel := context.WithTimeout(ctx, 2*time.Second)
+		defer cancel()
+		out, err := slow.Node.ProposeCommand(impatient, circlestate.Command{LogEvent: &circlestate.Event{Type: "test"}})
+		if impatient.Err() == nil {
+			t.Fatal("the command did not wait for the local replica")
+		}
+		if err != nil || out.Code != circlestate.Done {
+			t.Errorf("got %q, %v", out.Code, err)
+		}
+	})
+}
