@@ -18,6 +18,7 @@ package restore
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"path/filepath"
@@ -209,8 +210,22 @@ func (d *Detector) commitPendingToken(ctx context.Context) error {
 	if token == "" {
 		return nil
 	}
-	if err := d.pauseLibraries(ctx, token); err != nil {
+	// The sync apps' protection does not wait for the pause. The token stays pending until both are done.
+	if err := errors.Join(d.pauseLibraries(ctx, token), d.putToken(ctx, token)); err != nil {
 		return err
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.lastRun.PendingRestoreToken == token {
+		d.lastRun.PendingRestoreToken = ""
+	}
+	return d.saveRunRecord()
+}
+
+// putToken writes a restore token to the circle state, unless that has it already.
+func (d *Detector) putToken(ctx context.Context, token string) error {
+	if circlestate.Read(d.cfg.RaftNode, committedRecord).Token == token {
+		return nil
 	}
 	out, err := d.cfg.RaftNode.ProposeCommand(ctx, circlestate.Command{
 		Time:           circlestate.Read(d.cfg.RaftNode, restoreTime),
@@ -219,12 +234,7 @@ func (d *Detector) commitPendingToken(ctx context.Context) error {
 	if err != nil || out.Code != circlestate.Done {
 		return cmp.Or(err, fmt.Errorf("record a restore: %s", out.Code))
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.lastRun.PendingRestoreToken == token {
-		d.lastRun.PendingRestoreToken = ""
-	}
-	return d.saveRunRecord()
+	return nil
 }
 
 func (d *Detector) saveOrWarn() {
@@ -255,11 +265,12 @@ func (d *Detector) pauseLibraries(ctx context.Context, token string) error {
 	if err != nil {
 		return err
 	}
+	var errs []error
 	for _, pause := range commands {
 		out, err := d.cfg.RaftNode.ProposeCommand(ctx, pause)
 		if err != nil || out.Code != circlestate.Done {
-			return cmp.Or(err, fmt.Errorf("pause shared photos: %s", out.Code))
+			errs = append(errs, cmp.Or(err, fmt.Errorf("pause shared photos: %s", out.Code)))
 		}
 	}
-	return nil
+	return errors.Join(errs...)
 }

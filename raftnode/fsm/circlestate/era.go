@@ -106,6 +106,7 @@ func (b *BeginEra) apply(t *txn) ResultCode {
 	s, _ := t.Space(b.Shard)
 	box, _ := t.roster.Box(b.SoleVoterBox)
 	t.logEvent(Event{Type: "space-goes-on", Attrs: map[string]string{"space": s.Name, "box": box.Name}})
+	t.pauseLibraryAfterLostVoters(s, b.OldVoterBoxes)
 	return Done
 }
 

@@ -29,6 +29,9 @@ func (c *Command) RequiredLevel() uint64 {
 	if c.RecordLostChunks != nil || c.ForgetLostChunks != nil {
 		return LostChunksMinFormatLevel
 	}
+	if c.SetShareMembers != nil && slices.ContainsFunc(c.SetShareMembers.Members, ShareMember.isResumable) {
+		return ResumableLibraryMinFormatLevel
+	}
 	if c.Actor != "" {
 		return LostAccessMinFormatLevel
 	}

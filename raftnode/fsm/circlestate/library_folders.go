@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"slices"
-
-	"redhen/provision/ident"
 )
 
 // LibraryFoldersMinFormatLevel is the format level from which a circle stores
@@ -27,9 +25,12 @@ type LibraryFolders struct {
 	// Names chooses the top-level folders with these names, so that a folder can be chosen before it
 	// exists.
 	Names []string `cbor:"3,keyasint,omitempty"`
-	// IsPaused means that a loss of files has withdrawn the owner's choice. The other fields are then
+	// IsPaused means that a loss of files has withdrawn the owner's choice. The fields above are then
 	// empty, so the member gets no photos until the owner chooses again.
 	IsPaused bool `cbor:"4,keyasint,omitempty"`
+	// BeforePause is the choice that a pause has withdrawn. It grants nothing, and is only proposed to
+	// the owner. It requires [ResumableLibraryMinFormatLevel].
+	BeforePause *LibraryFolders `cbor:"5,keyasint,omitempty"`
 }
 
 // IsLimited reports whether some folders are not chosen. f may be nil.
@@ -44,11 +45,10 @@ func (f *LibraryFolders) intersect(o *LibraryFolders) *LibraryFolders {
 	if !o.IsLimited() {
 		return f
 	}
-	return &LibraryFolders{
-		IDs:      commonElements(f.IDs, o.IDs),
-		Names:    commonElements(f.Names, o.Names),
-		IsPaused: f.IsPaused || o.IsPaused,
+	if f.IsPaused || o.IsPaused {
+		return f.intersectPaused(o)
 	}
+	return &LibraryFolders{IDs: commonElements(f.IDs, o.IDs), Names: commonElements(f.Names, o.Names)}
 }
 
 func commonElements[T comparable](a, b []T) (both []T) {
@@ -69,7 +69,10 @@ func (f *LibraryFolders) check() error {
 	if max(len(f.IDs), len(f.Names)) > MaxLibraryFolders || isContradictory {
 		return errOutOfBounds
 	}
-	var errs []error
+	if f.BeforePause != nil && (!f.IsPaused || f.BeforePause.IsPaused) {
+		return errOutOfBounds
+	}
+	errs := []error{f.BeforePause.check()}
 	for _, name := range f.Names {
 		errs = append(errs, checkText(name))
 	}
@@ -93,40 +96,4 @@ func (m ShareMember) withoutChosenFolders() ShareMember {
 	}
 	m.Folders = nil
 	return m
-}
-
-// pauseLibrary pauses the library share of a space that has lost all or a part of its file list. That
-// list said which photos were hidden and which folders were left out of Photos. A sync app that uploads
-// the files again does not know, and would share them.
-func (t *txn) pauseLibrary(space ident.ShardID) {
-	if t.FormatLevel() < LibraryFoldersMinFormatLevel {
-		return
-	}
-	sp, exists := t.Space(space)
-	library := t.storedShare(space, [16]byte{})
-	if !exists || len(library.Members) == 0 {
-		return
-	}
-	for i := range library.Members {
-		library.Members[i].Folders = &LibraryFolders{IsPaused: true}
-	}
-	t.putShare(sp, library)
-}
-
-// PauseLibraryCommands returns the commands that pause all library shares. They are for a circle that
-// has gone back to an earlier state, which lacks what its users have hidden or left out of Photos since.
-// There are none below [LibraryFoldersMinFormatLevel].
-func (v View) PauseLibraryCommands() (commands []Command) {
-	if v.FormatLevel() < LibraryFoldersMinFormatLevel {
-		return nil
-	}
-	for _, library := range v.Libraries() {
-		member := library.Member
-		if member.Folders != nil && member.Folders.IsPaused {
-			continue
-		}
-		member.Folders = &LibraryFolders{IsPaused: true}
-		commands = append(commands, Command{SetShareMembers: &SetShareMembers{Space: library.Space, Members: []ShareMember{member}}})
-	}
-	return commands
 }

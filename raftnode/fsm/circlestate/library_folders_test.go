@@ -108,7 +108,7 @@ func TestLibraryFolders_PauseAfterALossOfTheFileList(t *testing.T) {
 		s.do(Command{ResetLostSpace: &ResetLostSpace{space, p.ModifiedAtIndex, s.by.boxID(), p.NextReplicaID}})
 	}
 	for _, lose := range []func(side, ident.ShardID){damage, restart} {
-		for level, want := range map[uint64]*LibraryFolders{4: nil, 5: {IsPaused: true}} {
+		for level, want := range map[uint64]*LibraryFolders{4: nil, 5: {IsPaused: true}, 6: {IsPaused: true, BeforePause: &LibraryFolders{IsAll: true}}} {
 			s := newFullCircle(t, level)
 			s.do(shareLibrary("b", 0), shareLibrary("c", 7))
 			lose(s, otherAlbumID)
@@ -128,5 +128,30 @@ func TestLibraryFolders_PauseSurvivesAMerge(t *testing.T) {
 		target.do(shareChosen("b", LibraryFolders{Names: []string{"Photos"}}))
 		k.merge(target, source)
 		target.wantLibraries(map[string]*LibraryFolders{"b": {IsPaused: true}, "c": {IsPaused: true}})
+	}
+}
+
+func TestLibraryFolders_PauseKeepsTheChoiceFromLevelSix(t *testing.T) {
+	both, one := LibraryFolders{Names: []string{"Photos", "DCIM"}}, LibraryFolders{Names: []string{"Photos"}}
+	loss := Command{LogEvent: DataLossEvent{Space: personalSpaceID}.ToEvent()}
+	old := newFullCircle(t, 5)
+	old.applyExpect(CircleLevelTooLow, old.by, shareChosen("b", LibraryFolders{IsPaused: true, BeforePause: &one}))
+	old.do(shareChosen("b", both))
+	target, source := takeOver(old, t, true)
+	source.upgrade(6)
+	source.do(loss)
+	target.readmit(source.by)
+	target.mergeBack(source)
+	target.wantLibraries(map[string]*LibraryFolders{"b": {IsPaused: true}})
+
+	base := newFullCircle(t, 6)
+	base.do(shareChosen("b", both), shareChosen("c", both))
+	for _, k := range mergeKinds {
+		target, source := k.diverge(t, base)
+		source.do(source.view().PauseLibraryCommands()...)
+		source.do(loss)
+		target.do(shareChosen("b", one))
+		k.merge(target, source)
+		target.wantLibraries(map[string]*LibraryFolders{"b": {IsPaused: true, BeforePause: &one}, "c": {IsPaused: true, BeforePause: &both}})
 	}
 }

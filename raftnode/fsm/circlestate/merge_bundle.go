@@ -150,6 +150,9 @@ func (mb *MergeBundle) check() error {
 	if mb.FormatLevel < LibraryFoldersMinFormatLevel && slices.ContainsFunc(mb.Spaces, MergeBundleSpace.hasChosenFolders) {
 		errs = append(errs, errors.New("the folders of a library need a higher format level"))
 	}
+	if mb.FormatLevel < ResumableLibraryMinFormatLevel && slices.ContainsFunc(mb.Spaces, MergeBundleSpace.hasResumableLibrary) {
+		errs = append(errs, errors.New("the folders of a paused library need a higher format level"))
+	}
 	if mb.FormatLevel < ContainersMinFormatLevel && slices.ContainsFunc(mb.Spaces, MergeBundleSpace.hasLevel5ServiceSettings) {
 		errs = append(errs, errors.New("the containers or open paths of a service need a higher format level"))
 	}

@@ -40,6 +40,9 @@ func (b *branchDiff) mergeShares(sp Space) {
 		}
 		d := &settingsDiff{b: b, source: shareSettings(source), target: shareSettings(target)}
 		next := pick(d.changedSide(shareMemberHistoryKey(source, who), bothSides), m, t, m.intersect(t))
+		if next.isResumable() {
+			next.Folders = next.Folders.paused(b.target.FormatLevel())
+		}
 		if b.target.FormatLevel() < LibraryFoldersMinFormatLevel {
 			next = next.withoutChosenFolders()
 		}

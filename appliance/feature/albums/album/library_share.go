@@ -45,6 +45,18 @@ func (albums Albums) EndLibraryShare(ctx context.Context, owner, recipient ident
 	return albums.setLibraryMember(ctx, owner, circlestate.ShareMember{Account: recipient})
 }
 
+// PauseLibrary pauses the sharing of the photos in a personal space until its owner chooses folders
+// again. It does nothing if the space has no recipient, or if the circle cannot store a pause yet.
+func (albums Albums) PauseLibrary(ctx context.Context, id ident.ShardID) error {
+	commands, err := circlestate.ReadChecked(albums.CircleState, circlestate.View.PauseLibraryCommands)
+	for _, pause := range commands {
+		if err == nil && pause.SetShareMembers.Space == id {
+			err = albums.CommitShareMembers(ctx, pause.SetShareMembers)
+		}
+	}
+	return err
+}
+
 func (albums Albums) setLibraryMember(ctx context.Context, owner ident.AccountID, m circlestate.ShareMember) error {
 	own, err := albums.personalSpace(owner)
 	if err != nil {

@@ -52,6 +52,8 @@ type User struct {
 	AlbumSource mounts.AlbumSource
 	// LossHistory returns when the user's files may have lost writes. Nil means never.
 	LossHistory func() LossHistory
+	// BeforeReupload is [syncguard.Guard.BeforeReupload]. It may be nil.
+	BeforeReupload func(context.Context) error
 }
 
 // urlLogin returns the login name that the app uses for the user in URL paths.

@@ -29,6 +29,7 @@ func (q *request) serveDAV() error {
 	return q.withAuth(func() error {
 		if !q.isPhoneApp() {
 			q.syncGuard = syncguard.NewGuard(q.w, q.r, q.user.ID, q.user.ReadState)
+			q.syncGuard.BeforeReupload = q.user.BeforeReupload
 			q.w = q.syncGuard
 		}
 		if q.isFileProvider() {

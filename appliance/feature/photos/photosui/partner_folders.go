@@ -77,8 +77,9 @@ func defaultFolders(options []folderOption) *circlestate.LibraryFolders {
 }
 
 // requestedFolders returns the folders that a form chooses for a partner, and those that it can
-// offer. A form without the field "folders" keeps an existing partner's choice, and gives a new
-// partner the default. The choice is nil if it cannot be stored yet.
+// offer. A form without the field "folders" keeps an existing partner's choice, also from before a
+// pause, and gives a new partner the default.
+// The choice is nil if it cannot be stored yet.
 func (v *request) requestedFolders(f *page.Form, own *photolib.Timeline, who ident.AccountID) (*circlestate.LibraryFolders, []folderOption, error) {
 	if !v.Albums.CanChooseLibraryFolders() {
 		if f.Get("folders") == "chosen" {
@@ -93,7 +94,7 @@ func (v *request) requestedFolders(f *page.Form, own *photolib.Timeline, who ide
 	var current *circlestate.LibraryFolders
 	existing := slices.IndexFunc(outgoing, func(l album.Library) bool { return l.RecipientID == who })
 	if existing >= 0 {
-		current = outgoing[existing].Folders
+		current = outgoing[existing].Folders.Resumed()
 	}
 	options := folderOptions(own, current)
 	switch mode := f.Get("folders"); {

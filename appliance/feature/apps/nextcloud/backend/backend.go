@@ -76,6 +76,8 @@ func (a Authenticator) loadUser(ctx context.Context, id ident.AccountID, name st
 		ID: id, Login: acc.LoginName, FormerLogin: formerLogin, FullName: account.FullName(acc), SpaceID: acc.PersonalSpace, Files: files, ReadState: readTokenAdapter{a.Node.Space(acc.PersonalSpace)},
 		AlbumSource: userAlbums{a.Node, a.Albums, a.Reactions, id},
 		LossHistory: func() nextcloud.LossHistory { return a.lossHistory(ctx, id) },
+		// The missing writes may have left a folder out of Photos, and the app uploads it without that.
+		BeforeReupload: func(ctx context.Context) error { return a.Albums.PauseLibrary(ctx, acc.PersonalSpace) },
 	}, err
 }
 

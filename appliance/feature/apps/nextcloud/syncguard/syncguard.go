@@ -67,6 +67,10 @@ const (
 // record which writes the client has seen.
 type Guard struct {
 	http.ResponseWriter
+	// BeforeReupload, if set, is called before a desktop app is told to upload again what it has seen in
+	// the account's own space and this box lacks. After an error, the app gets no listing.
+	BeforeReupload func(context.Context) error
+
 	ctx         context.Context
 	readState   ReadState
 	jar         *readTokenCookieJar
@@ -120,6 +124,9 @@ func (g *Guard) AdmitListing(kind ListingKind) error {
 	case g.jar.isFileProvider:
 		return ErrSeenWritesAwaited
 	case kind == SyncRunStart:
+		if g.BeforeReupload != nil && g.jar == g.accountJar && g.BeforeReupload(ctx) != nil {
+			return space.ErrBoxBehindClient
+		}
 		g.state.dataLossRisk, g.state.readTokensHash, g.tokensForMissingWrites = riskWritesLost, shortDigest(g.tokensForMissingWrites...), nil
 	case kind == ChangePoll:
 		return nil
