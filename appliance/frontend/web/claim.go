@@ -8,6 +8,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
 	"redhen/provision/roster"
 )
 
@@ -132,7 +133,7 @@ func (q *request) parseUser(f *page.Form) (circle.UserDetails, bool) {
 }
 
 // waitForOwnSpace waits briefly until the status report knows where the space of a new account is
-// stored, and a second house has it if there is one. Otherwise the first page would tell a user who
+// stored, and a second house has it if one is online. Otherwise the first page would tell a user who
 // has no files yet that their state is unknown, or that a copy is incomplete.
 func (q *request) waitForOwnSpace() {
 	q.WaitUntilVisible(func(ctx context.Context) bool {
@@ -141,6 +142,16 @@ func (q *request) waitForOwnSpace() {
 			return true
 		}
 		s, ok := r.SpaceByName(q.UserSession.LoginName)
-		return ok && s.ReplicationKnown && len(s.HousesWithCompleteCopy) >= min(2, s.PossibleCopies)
+		return ok && s.ReplicationKnown && len(s.HousesWithCompleteCopy) >= min(2, s.PossibleCopies, countOnlineHouses(r))
 	})
+}
+
+// countOnlineHouses counts this house and those that are connected or about to connect.
+func countOnlineHouses(r status.Report) (n int) {
+	for _, house := range r.Houses {
+		if house.IsLocal || !house.Connection.IsOutage() {
+			n++
+		}
+	}
+	return n
 }

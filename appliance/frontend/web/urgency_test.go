@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -142,4 +143,19 @@ func TestInvitation_WaitsForTheSecondCopy(t *testing.T) {
 		return list
 	}
 	w.newBrowser().PostForm(link, "person", "Clara", "login", "clara", "password", testPassword).WantText("Stored in 2 houses.")
+}
+
+func TestInvitation_DoesNotWaitForAnOfflineHouse(t *testing.T) {
+	w, keeper := newTwoHouseEnv(t)
+	link := extractLinkPath(t, keeper.PostForm("/invite/person", "person", "Clara").Body, "/welcome/")
+	w.offlineBoxes[testBoxKey(2).BoxID()] = true
+	var polls atomic.Int32
+	w.node.statusesFunc = func() []raftnode.Status {
+		polls.Add(1)
+		return w.simulatedStatuses()
+	}
+	w.newBrowser().PostForm(link, "person", "Clara", "login", "clara", "password", testPassword).WantText("@home.title")
+	if n := polls.Load(); n > 15 { // waiting until the timeout takes 25
+		t.Errorf("signing up read the status %d times", n)
+	}
 }
