@@ -66,7 +66,8 @@ type Space struct {
 	FS *space.FS
 	// Album is nil unless the space is an album or a shared folder.
 	Album *album.Album
-	// AlbumTitle, if it is not empty, goes into the sidecar of each photo and video.
+	// AlbumTitle, if it is not empty, goes into the sidecar of each photo and video. The tree then also
+	// has the album's description as a text file.
 	AlbumTitle string
 	// OmitsHidden leaves out the hidden photos that anyone other than HiddenOwner has added.
 	OmitsHidden bool
@@ -98,8 +99,9 @@ func (s Space) List(ctx context.Context, dir, _ string) ([]Entry, error) {
 		p = strings.ToLower(p)
 		return userSidecars[p] || userSidecars[strings.TrimSuffix(p, path.Ext(p))]
 	})
+	entries, descriptionErr := s.addDescription(ctx, dir, entries)
 	entries, err = s.markIfLeftOut(ctx, dir, entries)
-	return entries, cmp.Or(entriesErr, err)
+	return entries, cmp.Or(entriesErr, descriptionErr, err)
 }
 
 // OmitOthersHidden makes the photos that anyone other than user has hidden in an album unreadable.
@@ -186,6 +188,11 @@ func (s Space) Open(ctx context.Context, p string, sidecar bool) (io.ReadCloser,
 	file, err := s.FS.Open(ctx, p)
 	if errors.Is(err, space.ErrNotFound) && !sidecar && s.isGeneratedMarker(ctx, p) {
 		return OpenBytes(nil)
+	}
+	if errors.Is(err, space.ErrNotFound) && !sidecar {
+		if entry, content, _ := s.descriptionFile(ctx); content != nil && entry.Path == p {
+			return OpenBytes(content)
+		}
 	}
 	if err != nil {
 		return nil, 0, err
