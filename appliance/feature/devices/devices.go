@@ -45,6 +45,10 @@ func New(c *core.Core, browser *files.Module) *Module {
 		FreshReport:           c.Status.FreshReport,
 		DescribeUploadReaders: browser.FilePages.DescribeUploadReaders,
 		ConfirmAccessChange:   browser.FilePages.ConfirmAccessChange,
+		WarnOfFiledFiles:      browser.FilePages.WarnOfFiledFiles,
+	}
+	if browser.FilePages != nil { // nil on a box without web pages
+		browser.FilePages.RecognizeCameraUploads(m.Tracker.FindCameraUploads)
 	}
 	m.Feature = core.Feature{
 		Name:    "devices",

@@ -64,6 +64,8 @@ type Pages struct {
 	DescribeUploadReaders func(q *page.Request, folderNames ...string) []string
 	// ConfirmAccessChange is [filesui.Pages.ConfirmAccessChange].
 	ConfirmAccessChange func(q *page.Request, view *space.FS, question filesui.AccessQuestion, act func() error) error
+	// WarnOfFiledFiles is [filesui.Pages.WarnOfFiledFiles].
+	WarnOfFiledFiles func(ctx context.Context, q *page.Request, own *space.FS, paths []string) string
 }
 
 // Routes returns the handlers and templates of the pages.

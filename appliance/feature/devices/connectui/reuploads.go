@@ -78,7 +78,7 @@ func (p *Pages) handleReuploadsAction(q *page.Request, f *page.Form) error {
 	case "keep":
 		action = keepReuploads(q, files, photos)
 	case "delete":
-		action = deleteReuploads(q, files, photos)
+		action = p.deleteReuploads(q, files, photos)
 	default:
 		photos = nil
 	}
@@ -117,11 +117,13 @@ func keepReuploads(q *page.Request, files *space.FS, photos []space.Info) reuplo
 	return reuploadAction{question, files.KeepReuploaded, "reuploads.kept"}
 }
 
-func deleteReuploads(q *page.Request, files *space.FS, photos []space.Info) reuploadAction {
+func (p *Pages) deleteReuploads(q *page.Request, files *space.FS, photos []space.Info) reuploadAction {
 	question := filesui.AccessQuestion{
 		Title:  q.Translate("reuploads.ask.delete", "n", len(photos)),
 		Button: q.Translate("files.remove"),
-		Warn:   func(context.Context) (string, error) { return filesui.WarnOfFiledFiles(q, pathsOf(photos)), nil },
+		Warn: func(ctx context.Context) (string, error) {
+			return p.WarnOfFiledFiles(ctx, q, files, pathsOf(photos)), nil
+		},
 		Compare: func(context.Context, *audience.Grants) (audience.Change, error) {
 			return audience.Change{}, nil // nobody else has a withheld photo
 		},

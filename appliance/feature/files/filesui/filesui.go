@@ -107,6 +107,8 @@ type Pages struct {
 	sites          Sites     // nil without websites
 	calendars      Calendars // nil if calendars and address books are ordinary files
 	storageListers []StorageLister
+
+	findCameraUploads CameraUploadFinder // nil if no phone is known
 }
 
 // New returns the file pages for cfg.

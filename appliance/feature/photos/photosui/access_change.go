@@ -55,8 +55,8 @@ func (v *request) warnOfFiledFiles(paths []string) func(context.Context) (string
 	if v.album != nil {
 		return nil
 	}
-	return func(context.Context) (string, error) {
-		warning := filesui.WarnOfFiledFiles(v.Request, paths)
+	return func(ctx context.Context) (string, error) {
+		warning := v.FilePages.WarnOfFiledFiles(ctx, v.Request, v.spaceFS, paths)
 		if warning == "" {
 			return "", nil
 		}
