@@ -91,13 +91,18 @@ func (s accessControlStore) Write(ctx context.Context, _ ident.AccountID, op cat
 	default:
 		err = s.checkMatchVersion(ctx, op)
 	}
-	if err == nil {
-		err = s.albums.editOriginal(ctx, s.user, s.allFiles, &op)
-	}
 	if err != nil {
 		return catalog.Outcome{}, 0, err
 	}
-	return s.files.Write(ctx, s.user, op, insist)
+	edit, err := s.albums.editOriginal(ctx, s.user, s.allFiles, &op)
+	if err != nil {
+		return catalog.Outcome{}, 0, err
+	}
+	out, copies, err := s.files.Write(ctx, s.user, op, insist)
+	if err != nil || out.Status.IsRejected() {
+		err = errors.Join(err, edit.undo(ctx))
+	}
+	return out, copies, err
 }
 
 // checkRestore returns an error if the node is not among the trash entries that the user can see.

@@ -217,7 +217,7 @@ func (p *followPass) compare(ctx context.Context, a followedAlbum, file space.In
 	case err != nil:
 		return nil, err
 	case isLive:
-		props = p.changesFrom(src, a, file, o)
+		props = p.changesFrom(p.applyPendingEdits(ctx, src, file, o), a, file, o)
 	case didExist && !visibility.IsOriginalDeleted(file.Props) && (o.DeletedAt == 0 || a.followsPastDeletions()):
 		o.DeletedAt = p.Now().UnixMilli()
 		if props = (map[string][]byte{space.OriginalProp: o.encode()}); a.followsDeletionOf(catalog.NodeID(o.node())) {

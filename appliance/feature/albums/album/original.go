@@ -34,6 +34,9 @@ type original struct {
 	// PropSums holds a checksum for each of followedProps.
 	PropSums [len(followedProps)]uint32 `json:"props"`
 	IsHidden bool                       `json:"hidden,omitempty"`
+	// PendingEdits holds a digest for each of editableProps that the original's owner has edited in the
+	// album while the original was out of reach.
+	PendingEdits [len(editableProps)]string `json:"pending,omitzero"`
 	// DeletedAt is when the deletion was passed on, in Unix milliseconds.
 	DeletedAt int64 `json:"deleted,omitempty"`
 	addedPhoto

@@ -296,12 +296,14 @@ func (albums Albums) ListAddedPhotos(ctx context.Context, user ident.AccountID) 
 
 func (albums Albums) readAddedPhotos(ctx context.Context, user ident.AccountID, id ident.ShardID) (photos AddedPhotos) {
 	var sp circlestate.Space
+	var account circlestate.Account
 	photos.Album = id
 	photos.Err = albums.CircleState.ViewCircleState(func(v circlestate.View) error {
 		var ok bool
 		if sp, ok = v.Space(id); !ok || !v.IsAlbum(sp) {
 			return space.ErrNotFound
 		}
+		account, _ = v.Account(user)
 		return nil
 	})
 	if photos.Err != nil {
@@ -333,7 +335,7 @@ func (albums Albums) readAddedPhotos(ctx context.Context, user ident.AccountID, 
 	if photos.Err != nil {
 		return photos
 	}
-	written, photos.Err = withoutOverwrittenPhotos(ctx, photos.view, written)
+	written, photos.Err = withoutOverwrittenPhotos(ctx, photos.view, account.PersonalSpace, written)
 	photos.Files = append(photos.Files, written...)
 	return photos
 }

@@ -66,7 +66,7 @@ func (l *OwnLibrary) ChooseFolder(ctx context.Context) (UploadFolder, error) {
 		case !existing.IsDir:
 			continue
 		}
-		readers, err := l.readersOfNewPhoto(ctx, existing.Path)
+		readers, err := l.otherReaders(ctx, space.Info{Path: path.Join(existing.Path, "photo.jpg"), Author: l.own.Account()})
 		if err != nil {
 			return UploadFolder{}, err
 		}
@@ -79,13 +79,19 @@ func (l *OwnLibrary) ChooseFolder(ctx context.Context) (UploadFolder, error) {
 	}
 }
 
-func (l *OwnLibrary) readersOfNewPhoto(ctx context.Context, dir string) (audience.Readers, error) {
-	photo := space.Info{Path: path.Join(dir, "photo.jpg"), Author: l.own.Account()}
+// otherReaders returns who else sees a photo of the library, which need not exist yet.
+func (l *OwnLibrary) otherReaders(ctx context.Context, photo space.Info) (audience.Readers, error) {
 	grants, err := l.albums.Audience().LoadFor(ctx, l.own, photo)
 	if err != nil {
 		return nil, err
 	}
-	return grants.Readers(photo).Without(photo.Author), nil
+	return grants.Readers(photo).Without(l.own.Account()), nil
+}
+
+// IsOffline reports whether no box with the library responds. It may take until ctx ends.
+func (l *OwnLibrary) IsOffline(ctx context.Context) bool {
+	_, err := l.own.Stat(ctx, "/")
+	return errors.Is(err, space.ErrUnreachable)
 }
 
 func (l *OwnLibrary) ensureFolder(ctx context.Context) (string, error) {
@@ -97,7 +103,7 @@ func (l *OwnLibrary) ensureFolder(ctx context.Context) (string, error) {
 }
 
 // findContents returns the photos in the library that have one of the contents.
-func (l *OwnLibrary) findContents(ctx context.Context, contents ...manifest.Fingerprint) (map[manifest.Fingerprint]space.Info, error) {
+func (l *OwnLibrary) findContents(ctx context.Context, contents ...manifest.Fingerprint) (map[manifest.Fingerprint][]space.Info, error) {
 	if l.photos == nil {
 		return nil, nil
 	}
@@ -115,8 +121,8 @@ func (l *OwnLibrary) OpenStaged(ctx context.Context, c manifest.Content) io.Read
 }
 
 // AddToAlbum is like [space.FS.AddUnique] for an uploaded photo and the user's view of an album. It
-// first adds the photo to the library, unless that has it already, so the album never holds the only
-// copy. It can be repeated after an error.
+// first adds the photo to the library, unless that has it already and shows it to no more people than
+// [UploadFolder.Readers]. The album thus never holds the only copy. It can be repeated after an error.
 func (l *OwnLibrary) AddToAlbum(ctx context.Context, album *space.FS, dst string, c manifest.Content, modTime time.Time) (space.WriteResult, error) {
 	src, err := l.addOriginal(ctx, path.Base(dst), c, modTime)
 	if err != nil {
@@ -139,14 +145,25 @@ func (l *OwnLibrary) AddToAlbum(ctx context.Context, album *space.FS, dst string
 }
 
 func (l *OwnLibrary) addOriginal(ctx context.Context, name string, c manifest.Content, modTime time.Time) (space.WriteResult, error) {
+	folder, err := l.ChooseFolder(ctx)
+	if err != nil {
+		return space.WriteResult{}, fmt.Errorf("choose a folder in the library: %w", err)
+	}
 	found, err := l.findContents(ctx, c.Fingerprint())
 	if err != nil {
 		return space.WriteResult{}, err
 	}
-	if existing, ok := found[c.Fingerprint()]; ok {
-		return l.own.KeepExisting(ctx, existing, c)
+	for _, existing := range found[c.Fingerprint()] {
+		readers, err := l.otherReaders(ctx, existing)
+		if err != nil {
+			return space.WriteResult{}, err
+		}
+		// Further readers would get the user's edits in the album, and a member could delete the original.
+		if hasFurtherReaders := len(folder.Readers.Union(readers)) > len(folder.Readers); !hasFurtherReaders {
+			return l.own.KeepExisting(ctx, existing, c)
+		}
 	}
-	dir, err := l.ensureFolder(ctx)
+	dir, err := l.own.EnsureFolder(ctx, folder.Path)
 	if err != nil {
 		return space.WriteResult{}, err
 	}

@@ -33,10 +33,24 @@ func isOwnPhoto(sp circlestate.Space, file space.Info, user ident.AccountID) boo
 	return o.AddedBy == "" || o.AddedBy == user
 }
 
+// isCopyOfOthersPhoto reports whether a file of an album was made from a photo that is not its author's,
+// whose own space is ownSpace. Unlike an old version, that record does not expire.
+func isCopyOfOthersPhoto(file space.Info, ownSpace ident.ShardID) bool {
+	o, isCopy := originalOf(file)
+	if o.Owner != "" {
+		return o.Owner != file.Author
+	}
+	return isCopy && o.Space != ownSpace
+}
+
 // withoutOverwrittenPhotos drops the files that their author has written over somebody else's. Such a file
-// holds the other person's photo as an old version, which a withdrawal would take from them.
-func withoutOverwrittenPhotos(ctx context.Context, album *space.FS, files []space.Info) (own []space.Info, _ error) {
+// holds the other person's photo, as an old version or because its author has restored that version. The
+// other person may since have hidden or deleted the photo.
+func withoutOverwrittenPhotos(ctx context.Context, album *space.FS, ownSpace ident.ShardID, files []space.Info) (own []space.Info, _ error) {
 	for _, file := range files {
+		if isCopyOfOthersPhoto(file, ownSpace) {
+			continue
+		}
 		if isFirstVersion := catalog.NodeIDFor(file.VersionID) == file.NodeID; isFirstVersion {
 			own = append(own, file)
 			continue

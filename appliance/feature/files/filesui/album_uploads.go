@@ -2,6 +2,7 @@ package filesui
 
 import (
 	"context"
+	"errors"
 	"io"
 	"time"
 
@@ -31,7 +32,8 @@ func uploadsReachLibrary(a *album.Album) bool {
 }
 
 // DescribeAlbumUploads says who sees a photo in the user's library once the user has uploaded it into
-// an album. It returns "" if nobody else does, or if the user cannot upload.
+// an album, or that the photo cannot be added to the library now. It returns "" if nobody else sees it,
+// or if the user cannot upload.
 func (p *Pages) DescribeAlbumUploads(q *page.Request, a album.Album) string {
 	if !uploadsReachLibrary(&a) {
 		return ""
@@ -44,6 +46,8 @@ func (p *Pages) DescribeAlbumUploads(q *page.Request, a album.Album) string {
 		folder, err = library.ChooseFolder(ctx)
 	}
 	switch {
+	case errors.Is(err, space.ErrUnreachable):
+		return q.Translate("album.uploads.only")
 	case err != nil:
 		return q.Translate("album.uploads.unknown")
 	case len(folder.Readers) == 0:
@@ -79,6 +83,11 @@ func (p pathRequest) chooseUploadRoute(name string) (uploadRoute, error) {
 	library, err := p.OpenOwnLibrary(p.Request)
 	if err != nil {
 		return p.fs, err
+	}
+	ctx, cancel := context.WithTimeout(raftnode.WithFailFast(p.R.Context()), grantsTimeout)
+	defer cancel()
+	if library.IsOffline(ctx) { // the album's page says so, and the photo counts as an only copy
+		return p.fs, nil
 	}
 	return libraryRoute{library, p.fs}, nil
 }

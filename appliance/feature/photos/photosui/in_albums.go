@@ -72,12 +72,12 @@ func (v *request) valuesOfOriginals(paths []string, prop string) (string, error)
 		return "", err
 	}
 	originals, errs := space.WriteConcurrently(files, func(file space.Info) (r space.WriteResult, err error) {
-		r.Info, err = album.LocateOriginal(ctx, own, file)
+		r.Info, err = album.LocateOriginalBriefly(ctx, own, file)
 		return r, err
 	})
 	values := map[string]string{}
 	for i, file := range files {
-		if isNotFound(errs[i]) {
+		if isNotFound(errs[i]) || album.IsOutOfReach(errs[i]) {
 			continue
 		} else if errs[i] != nil {
 			return "", errs[i]
