@@ -97,7 +97,24 @@ func (p *page) headingsAbove(i int) (headings string) {
 	return headings
 }
 
-// searchWeight puts the pages that describe tasks before those that are for looking up details.
+// specialistPages describe optional features, or procedures that most keepers never need. They use
+// the same everyday words as the pages that everybody needs, such as "disk", "login" and "update".
+var specialistPages = []string{
+	"operator/apps",
+	"operator/buckets",
+	"operator/container",
+	"operator/encryption",
+	"operator/hosting",
+	"operator/merge-split",
+	"operator/relay",
+	"operator/releases",
+	"operator/runners",
+	"operator/selftest",
+	"operator/services",
+}
+
+// searchWeight puts common tasks first, then specialist ones, and then the pages that are for looking
+// up details.
 func (p *page) searchWeight() float64 {
 	name := strings.TrimPrefix(p.URLPath, p.Edition.IndexPath)
 	switch {
@@ -111,6 +128,8 @@ func (p *page) searchWeight() float64 {
 		return 0.7
 	case name == "tutorial":
 		return 0.8
+	case slices.Contains(specialistPages, name):
+		return 0.85
 	}
 	return 0.95
 }

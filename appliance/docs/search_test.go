@@ -34,6 +34,19 @@ func TestSearch_PutsTasksBeforeTheReference(t *testing.T) {
 	}
 }
 
+func TestSearch_PutsCommonTasksBeforeSpecialistOnes(t *testing.T) {
+	m := newTestManual(map[string]string{"/help/operator/buckets": "disk", "/help/operator/disks": "disk"})
+	got := resultPaths(m.search("disk", m.editions[0]))
+	if len(got) != 2 || got[0] != "/help/operator/disks#top" {
+		t.Errorf("got %q, want the common task first", got)
+	}
+	for _, name := range specialistPages {
+		if mustLoad(t).pages[URLPrefix+name] == nil {
+			t.Errorf("specialistPages lists %s, which is no page", name)
+		}
+	}
+}
+
 func TestSearch_FindsUntranslatedPagesWithAGermanQuestion(t *testing.T) {
 	m := newTestManual(map[string]string{
 		"/help/de/guide/a": "Festplatte",

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// These parameters were tuned with about 250 model-written questions about redhen's manual.
+// These parameters were tuned with 280 model-written questions about redhen's manual.
 const (
 	saturation          = 2.0 // BM25's k1
 	lengthNormalization = 0.5 // BM25's b
@@ -17,13 +17,13 @@ const (
 
 	// An occurrence in one of these fields counts as this many occurrences in the text.
 	headingWeight   = 4.0
-	contextWeight   = 2.0
+	contextWeight   = 3.0
 	linkLabelWeight = 1.5
 	leadWeight      = 1.5 // the first terms of the text, which usually say what it is about
 
 	// These parts are added to the BM25F score, which has the weight 1.
-	headingBonus = 0.6  // the heading says what the question says, and little else
-	passageBonus = 0.45 // the terms are close to each other
+	headingBonus = 0.75 // the heading says what the question says, and little else
+	passageBonus = 0.3  // the terms are close to each other
 	pageBonus    = 0.5  // the rest of the page has the terms too
 
 	// samePageFactor lowers the score of a section once for each better section of its page.
