@@ -20,12 +20,14 @@ var otherProgramsLabels = []string{
 	"Most Compatible", // Nextcloud iPhone app
 	"Advanced",        // Nextcloud iPhone app
 	"Nearby devices",  // a permission of Android
+	"Not secure",      // browsers
 }
 
 // otherProgramsGermanLabels is like otherProgramsLabels, for the German guide.
 var otherProgramsGermanLabels = []string{
 	"Erweitert",               // Nextcloud iPhone app
 	"Maximale Kompatibilität", // Nextcloud iPhone app
+	"Nicht sicher",            // browsers
 	"Orte",                    // Finder
 }
 

@@ -70,3 +70,11 @@ func TestServe_AnswersOldAddresses(t *testing.T) {
 		}
 	}
 }
+
+// A German browser is redirected from an English address, and keeps its fragment.
+func TestTranslation_HasTheOldEnglishAnchors(t *testing.T) {
+	body := get("GET", "/help/de/guide/sharing").Body.String()
+	if n := strings.Count(body, ` id="send-a-link"`); n != 1 {
+		t.Errorf("the German page has the old English anchor %d times, want once", n)
+	}
+}

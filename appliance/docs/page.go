@@ -105,9 +105,10 @@ func (p *page) collectSections(doc ast.Node, source []byte) {
 	}
 }
 
-// addOriginalAnchors also gives each heading of a translation the ID of the English heading in the
-// same position, so that a link can use one fragment for all languages.
+// addOriginalAnchors also gives each heading of a translation the present and earlier IDs of the
+// English heading in the same position, so that a link can use one fragment for all languages.
 func (p *page) addOriginalAnchors(doc ast.Node, original *page) {
+	oldAnchors := oldAnchorsAt(original.URLPath)
 	position := 0
 	for n := doc.FirstChild(); n != nil && position < len(original.Sections); n = n.NextSibling() {
 		if n.Kind() != ast.KindHeading {
@@ -117,6 +118,11 @@ func (p *page) addOriginalAnchors(doc ast.Node, original *page) {
 		position++
 		if !slices.ContainsFunc(p.Sections, func(s *section) bool { return s.ID == id }) {
 			addAnchor(n, id)
+		}
+		for _, old := range oldAnchors {
+			if old.path == original.URLPath && old.sectionID == id {
+				addAnchor(n, old.ID)
+			}
 		}
 	}
 }
