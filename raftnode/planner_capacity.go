@@ -86,11 +86,27 @@ func (pl *placementPlanner) fillSpaceSizes(spaces []placement.Space) {
 	}
 }
 
+// shortfallInput holds a result of buildPlannerInput, which every status report needs.
+type shortfallInput struct {
+	boxes  []placement.Box
+	spaces []placement.Space
+}
+
+// shortfallInputKey is the key under which the shortfallInput is derived.
+type shortfallInputKey struct{}
+
+func readShortfallInput(v circlestate.View) shortfallInput {
+	boxes, spaces := buildPlannerInput(v, map[ident.ShardID]uint64{})
+	return shortfallInput{boxes, spaces}
+}
+
 // CapacityShortfalls implements [Node.CapacityShortfalls].
 func (pl *placementPlanner) CapacityShortfalls() (list []placement.CapacityShortage) {
 	circlestate.Inspect(pl.circleReader, func(v circlestate.View) {
 		if v.Roster() != nil && v.StoredFormatLevel() >= 2 {
-			boxes, spaces := buildPlannerInput(v, map[ident.ShardID]uint64{})
+			in := circlestate.Derive(v, shortfallInputKey{}, readShortfallInput)
+			boxes := slices.Clone(in.boxes)
+			spaces := slices.Clone(in.spaces)
 			pl.fillCapacitiesAndSpaceSizes(v, boxes, spaces)
 			list = placement.FindCapacityShortages(boxes, spaces)
 		}

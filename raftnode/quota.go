@@ -108,20 +108,19 @@ func (rs *quotaEnforcer) addQuotaUsageToStatus(st *Status) {
 	t, _ := rs.policyAndOwnerOf(0)
 	use, _ := rs.ledger.UsageByOthers(t)
 	st.Quota = QuotaStatus{BytesUsedByOthers: use.UsedBytes, IsNotYetEnforced: use.QuotaUnconfirmed}
-	owners := map[ident.ShardID]ident.AccountID{}
-	circlestate.Inspect(rs.circleReader, func(v circlestate.View) {
-		for _, sh := range st.Shards {
-			if sh.LocalReplicaID != 0 {
-				s, _ := v.Space(sh.Shard)
-				owners[sh.Shard] = s.OwnerID
-			}
-		}
-	})
+	owners := circlestate.Read(rs.circleReader, peekSpaces).owners
+	remainingByOwner := map[ident.AccountID]quota.RemainingSpace{} // each value costs a system call
 	for i, sh := range st.Shards {
 		if sh.LocalReplicaID == 0 || sh.Shard == ident.CircleShard {
 			continue
 		}
-		if remaining := rs.ledger.RemainingSpaceFor(t, owners[sh.Shard]); remaining.Shortfall(chunk.MaxSize) > 0 {
+		owner := owners[sh.Shard]
+		remaining, ok := remainingByOwner[owner]
+		if !ok {
+			remaining = rs.ledger.RemainingSpaceFor(t, owner)
+			remainingByOwner[owner] = remaining
+		}
+		if remaining.Shortfall(chunk.MaxSize) > 0 {
 			st.Shards[i].ReachedStorageLimit = remaining.LimitedBy
 		}
 	}

@@ -82,8 +82,30 @@ func (rs *quotaEnforcer) fillUsage(a *UserQuota, user ident.AccountID, own []cir
 	a.UsedBytes = rs.usageByOwner(own)[user] + a.BytesAsMember
 }
 
+// spaceIndex holds the records of all spaces of one circle state. Nobody may modify it.
+type spaceIndex struct {
+	all     []circlestate.Space
+	byOwner map[ident.AccountID][]circlestate.Space
+	owners  map[ident.ShardID]ident.AccountID
+}
+
+// spaceIndexKey is the key under which the spaceIndex is derived.
+type spaceIndexKey struct{}
+
+func peekSpaces(v circlestate.View) spaceIndex {
+	return circlestate.Derive(v, spaceIndexKey{}, func(v circlestate.View) spaceIndex {
+		index := spaceIndex{v.Spaces(), map[ident.AccountID][]circlestate.Space{}, map[ident.ShardID]ident.AccountID{}}
+		for _, s := range index.all {
+			index.byOwner[s.OwnerID] = append(index.byOwner[s.OwnerID], s)
+			index.owners[s.ID] = s.OwnerID
+		}
+		return index
+	})
+}
+
+// spacesOwnedBy returns a list that the caller must not modify.
 func spacesOwnedBy(v circlestate.View, user ident.AccountID) []circlestate.Space {
-	return slices.DeleteFunc(v.Spaces(), func(s circlestate.Space) bool { return s.OwnerID != user })
+	return peekSpaces(v).byOwner[user]
 }
 
 // UserQuotas implements [Node.UserQuotas].
@@ -92,7 +114,7 @@ func (rs *quotaEnforcer) UserQuotas() map[ident.AccountID]UserQuota {
 	var spaces []circlestate.Space
 	circlestate.Inspect(rs.circleReader, func(v circlestate.View) {
 		if v.Roster() != nil && v.StoredFormatLevel() >= 2 {
-			spaces = v.Spaces()
+			spaces = peekSpaces(v).all
 			limited := usersWithQuota(v)
 			for _, a := range v.Accounts() {
 				if all[a.ID] = (UserQuota{}); limited[a.ID] {

@@ -16,12 +16,21 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// readCircle extracts what a report needs from the circle state.
-func readCircle(v circlestate.View) (facts.Circle, error) {
-	r := v.Roster()
-	if r == nil {
+// circleFactsKey is the key under which the result of readCircle is derived.
+type circleFactsKey struct{}
+
+// peekCircle returns what a report needs from the circle state. All reports of one state share the
+// result, so nobody may modify its slices and maps.
+func peekCircle(v circlestate.View) (facts.Circle, error) {
+	if v.Roster() == nil {
 		return facts.Circle{}, errors.New("status: this box is in no circle")
 	}
+	c := circlestate.Derive(v, circleFactsKey{}, readCircle)
+	return c, v.Err()
+}
+
+func readCircle(v circlestate.View) facts.Circle {
+	r := v.Roster()
 	c := facts.Circle{ID: r.Circle(), Name: r.Name(), Spaces: []facts.Space{{ID: ident.CircleShard, WantedCopies: circleStateCopies}}}
 	for _, h := range r.ActiveHouses() {
 		c.Houses = append(c.Houses, facts.House{ID: h.ID, Name: h.Name})
@@ -68,7 +77,7 @@ func readCircle(v circlestate.View) (facts.Circle, error) {
 	}
 	eventLog := v.Events(circlestate.MaxEvents)
 	c.LastDrill, c.HouseOfflineSince = eventlog.LastDrill(eventLog), eventlog.OfflineSinceByHouse(eventLog)
-	return c, v.Err()
+	return c
 }
 
 // isReplaced reports whether another box has taken the place of a lost box. That is the box that the

@@ -27,12 +27,17 @@ func (m *Monitor) LastReport(ctx context.Context) status.Report {
 	if last == nil || len(last.facts.BoxStatuses) == 0 || m.cfg.Now().Sub(last.facts.Now).Abs() > maxLastReportAge {
 		return status.Report{}
 	}
-	f := last.facts
-	f.Translator = i18n.FromContext(ctx)
-	if built, ok := last.reports.Load(f.Translator); ok {
+	return last.report(i18n.FromContext(ctx))
+}
+
+// report returns the report of the facts in one language.
+func (c *collectedFacts) report(tr *i18n.Translator) status.Report {
+	if built, ok := c.reports.Load(tr); ok {
 		return built.(status.Report)
 	}
+	f := c.facts
+	f.Translator = tr
 	r := rules.BuildReport(f)
-	last.reports.Store(f.Translator, r)
+	c.reports.Store(tr, r)
 	return r
 }

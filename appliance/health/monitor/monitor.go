@@ -189,7 +189,7 @@ func New(cfg Config) (*Monitor, error) {
 	}
 	cfg.ReportMaxAge = cmp.Or(cfg.ReportMaxAge, time.Second)
 	cfg.OfflineEventDelay = cmp.Or(cfg.OfflineEventDelay, 2*time.Minute)
-	m := &Monitor{cfg: cfg, startedAt: cfg.Now(), reportCache: reportCache{lock: semaphore.NewWeighted(1)}}
+	m := &Monitor{cfg: cfg, startedAt: cfg.Now(), reportCache: reportCache{lock: semaphore.NewWeighted(1), collectedFacts: &collectedFacts{}}}
 	m.joinTimes = newJoinTimes(cfg.RaftNode)
 	if cfg.HistoryFile != "" {
 		var err error
@@ -215,7 +215,7 @@ func (m *Monitor) ObserveFacts(ctx context.Context, maxAge time.Duration) (rules
 func (m *Monitor) collectFacts(ctx context.Context, maxAge time.Duration) (f rules.Facts, err error) {
 	f = rules.Facts{StartedAt: m.startedAt, LocalBoxID: m.cfg.Box, AnyBoxInternetReachable: true}
 	err = m.cfg.RaftNode.ViewCircleState(func(v circlestate.View) (err error) {
-		f.Circle, err = readCircle(v)
+		f.Circle, err = peekCircle(v)
 		return err
 	})
 	if err != nil {
@@ -275,6 +275,7 @@ func (m *Monitor) collectFacts(ctx context.Context, maxAge time.Duration) (f rul
 	f.IssuedTickets = callIfSet(m.cfg.IssuedTickets)
 	f.LANBoxes = callIfSet(m.cfg.LANBoxes)
 	f.UnlockRequests, f.UnprotectedBoxes = callIfSet(m.cfg.UnlockRequests), callIfSet(m.cfg.UnprotectedBoxes)
+	f.Circle.StolenBoxes = slices.Clone(f.Circle.StolenBoxes)
 	for i, theft := range f.Circle.StolenBoxes {
 		f.Circle.StolenBoxes[i].WasLocked = m.cfg.WasLocked != nil && m.cfg.WasLocked(theft.Box)
 	}

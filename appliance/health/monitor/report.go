@@ -19,11 +19,10 @@ import (
 type reportCache struct {
 	requestCount atomic.Uint64
 
-	lock        *semaphore.Weighted // guards the fields below, and is held while the boxes are queried
-	facts       rules.Facts
-	lastRequest uint64                             // the last request that arrived before the facts were collected
-	fingerprint string                             // the result of circleFingerprint at that time
-	reports     map[*i18n.Translator]status.Report // built from the facts, one for each requested language
+	lock *semaphore.Weighted // guards the fields below, and is held while the boxes are queried
+	*collectedFacts
+	lastRequest uint64 // the last request that arrived before the facts were collected
+	fingerprint string // the result of circleFingerprint at that time
 }
 
 // Report returns the state of the circle in the language of ctx. It accounts for every write that
@@ -38,15 +37,7 @@ func (m *Monitor) Report(ctx context.Context) (status.Report, error) {
 func (m *Monitor) FreshReport(ctx context.Context) (status.Report, error) { return m.report(ctx, 0) }
 
 func (m *Monitor) report(ctx context.Context, maxAge time.Duration) (r status.Report, err error) {
-	tr := i18n.FromContext(ctx)
-	err = m.withCurrentFacts(ctx, maxAge, func(c *reportCache) {
-		if _, ok := c.reports[tr]; !ok {
-			f := c.facts
-			f.Translator = tr
-			c.reports[tr] = rules.BuildReport(f)
-		}
-		r = c.reports[tr]
-	})
+	err = m.withCurrentFacts(ctx, maxAge, func(c *reportCache) { r = c.report(i18n.FromContext(ctx)) })
 	return r, err
 }
 
@@ -76,7 +67,10 @@ func (m *Monitor) withCurrentFacts(ctx context.Context, maxAge time.Duration, us
 		if err != nil {
 			return err
 		}
-		c.facts, c.lastRequest, c.fingerprint, c.reports = f, lastRequest, fingerprint, map[*i18n.Translator]status.Report{}
+		c.collectedFacts = &collectedFacts{facts: f}
+		c.lastRequest = lastRequest
+		c.fingerprint = fingerprint
+		m.lastFacts.Store(c.collectedFacts) // a page that also calls LastReport then builds only one report
 	}
 	use(c)
 	return nil

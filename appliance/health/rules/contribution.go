@@ -22,17 +22,27 @@ func (f Facts) withoutWaitingWrites() Facts {
 	return f
 }
 
-// fillCommitted sets the field Committed of each space in r.Replication.
-func fillCommitted(r *status.Report, f Facts) {
-	index := newFactIndex(f.withoutWaitingWrites())
-	for _, sp := range index.buildSpaces() {
-		i := slices.IndexFunc(r.Replication, func(k status.SpaceReplication) bool { return k.Name == sp.Name })
-		if i >= 0 {
-			sp.AwaitsBackup = r.Replication[i].Restore != nil
-			r.Replication[i].Committed = index.buildReplication(sp, r.Houses, f.ReplicationHistory)
-			r.Replication[i].Committed.Restore = r.Replication[i].Restore
-		}
+// hasWaitingWrites reports whether withoutWaitingWrites changes the facts about a space.
+func (fi *factIndex) hasWaitingWrites(id ident.ShardID) bool {
+	for range fi.backlogEntries(id) {
+		return true
 	}
+	return fi.countJournaledWrites(id) > 0
+}
+
+// buildCommitted returns [status.SpaceReplication.Committed] for a space whose replication is k.
+func (c *ruleContext) buildCommitted(sf facts.Space, k status.Replication) status.Replication {
+	if !c.index.hasWaitingWrites(sf.ID) {
+		return k
+	}
+	if c.committedIndex == nil {
+		c.committedIndex = newFactIndex(c.withoutWaitingWrites())
+	}
+	sp := c.committedIndex.buildSpace(sf)
+	sp.AwaitsBackup = k.Restore != nil
+	committed := c.committedIndex.buildReplication(sp, c.report.Houses, c.ReplicationHistory)
+	committed.Restore = k.Restore
+	return committed
 }
 
 // logins returns the login names of those of the accounts that exist.

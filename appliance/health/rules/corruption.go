@@ -58,11 +58,9 @@ func findRepairedChunks(s *ruleContext) (list []finding) {
 	for _, st := range s.BoxStatuses {
 		n := 0
 		spaces := s.spacesWhere(func(sp status.Space) bool {
-			i := slices.IndexFunc(st.Shards, func(sh raftnode.ShardStatus) bool { return sh.Shard == sp.ID && repairedChunkCount(sh) > 0 })
-			if i >= 0 {
-				n += repairedChunkCount(st.Shards[i])
-			}
-			return i >= 0
+			count := repairedChunkCount(s.index.shardStatus(st.Box, sp.ID))
+			n += max(count, 0)
+			return count > 0
 		})
 		if n > 0 {
 			list = append(list, s.boxFinding(st.Box, "spaces", status.ListSpaceTitles(s.Translator, spaces), "were", s.Translator.FormatCount(n, "were"),

@@ -273,17 +273,18 @@ func (c *ruleContext) missingDataStall(sp status.Space) (syncStall, bool) {
 func (c *ruleContext) findingsPerBox(match func(raftnode.ShardStatus) (detail string, ok bool)) (list []finding) {
 	for _, st := range c.BoxStatuses {
 		var details []string
-		spaces := c.spacesWhere(func(sp status.Space) bool {
-			i := slices.IndexFunc(st.Shards, func(sh raftnode.ShardStatus) bool { return sh.Shard == sp.ID })
-			if i < 0 {
-				return false
+		var spaces []status.Space
+		for i := range c.report.Spaces {
+			sp := &c.report.Spaces[i]
+			sh := c.index.findShardStatus(st.Box, sp.ID)
+			if sh == nil {
+				continue
 			}
-			detail, ok := match(st.Shards[i])
-			if ok {
+			if detail, ok := match(*sh); ok {
 				details = append(details, sp.ID.String()+": "+detail)
+				spaces = append(spaces, *sp)
 			}
-			return ok
-		})
+		}
 		if len(spaces) > 0 {
 			f := c.boxFinding(st.Box, "spaces", status.ListSpaceTitles(c.Translator, spaces))
 			f.technicalDetails = details

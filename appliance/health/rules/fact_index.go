@@ -21,18 +21,38 @@ type factIndex struct {
 	connections  map[ident.BoxID]status.Connection
 	boxStatuses  map[ident.BoxID]raftnode.Status
 	spaceHosting map[ident.ShardID]status.SpaceHosting
+	// shards holds the reports about each shard, in the order of [Facts.BoxStatuses]. Every album is a
+	// shard, so no lookup may read the status of all shards.
+	shards map[ident.ShardID][]boxShard
+	// boxesByHouseName holds the circle's boxes, sorted by the names of their houses.
+	boxesByHouseName []facts.Box
+}
+
+// boxShard is the status that one box has reported for one shard.
+type boxShard struct {
+	box ident.BoxID
+	*raftnode.ShardStatus
 }
 
 func newFactIndex(f Facts) *factIndex {
 	t := &factIndex{facts: f,
 		houseIDByBox: map[ident.BoxID]ident.HouseID{}, boxes: map[ident.BoxID]facts.Box{},
 		connections: map[ident.BoxID]status.Connection{}, boxStatuses: map[ident.BoxID]raftnode.Status{},
+		spaceHosting: make(map[ident.ShardID]status.SpaceHosting, len(f.Circle.Spaces)),
+		shards:       make(map[ident.ShardID][]boxShard, len(f.Circle.Spaces)),
 	}
+	t.boxesByHouseName = slices.SortedStableFunc(slices.Values(f.Circle.Boxes), func(a, b facts.Box) int {
+		return collation.Compare(t.houseName(a.HouseID), t.houseName(b.HouseID))
+	})
 	for _, b := range f.Circle.Boxes {
 		t.houseIDByBox[b.ID], t.boxes[b.ID] = b.HouseID, b
 	}
 	for _, st := range f.BoxStatuses {
 		t.boxStatuses[st.Box] = st
+		for i := range st.Shards {
+			sh := &st.Shards[i]
+			t.shards[sh.Shard] = append(t.shards[sh.Shard], boxShard{st.Box, sh})
+		}
 	}
 	for _, b := range f.Circle.Boxes {
 		t.connections[b.ID] = t.connectionTo(b.ID)
@@ -184,43 +204,44 @@ func isBetterConnection(a, b status.Connection) bool {
 // buildSpaces returns the replication status of each space, based on what the space's Raft leader
 // reports.
 func (fi *factIndex) buildSpaces() []status.Space {
-	fi.spaceHosting = map[ident.ShardID]status.SpaceHosting{}
-	var list []status.Space
+	list := slices.Grow([]status.Space(nil), len(fi.facts.Circle.Spaces))
 	for _, sf := range fi.facts.Circle.Spaces {
-		s := status.Space{ID: sf.ID, Name: sf.Name, Title: sf.Title, IsSite: sf.IsSite, IsBucket: sf.IsBucket, WantedCopies: sf.WantedCopies, HousesWithCompleteCopy: []string{}}
-		fi.fillHosting(&s, sf)
-		if sf.AlbumOwnerName != "" {
-			s.Title = fi.facts.Translator.Translate("space.albums", "name", sf.AlbumOwnerName)
-		} else if sf.IsBucket {
-			s.Title = fi.facts.Translator.Translate("space.bucket", "name", sf.Name)
-		} else if sf.IsSite {
-			s.Title = fi.facts.Translator.Translate("space.site", "name", sf.Name)
-		} else if s.Title == "" {
-			s.Title = status.DefaultSpaceTitle(fi.facts.Translator, cmp.Or(sf.OwnerName, sf.Name))
-		}
-		leader, known := fi.leaderStatus(sf.ID)
-		s.ReplicationKnown, s.Repair = known, fi.repairState(sf)
-		for _, m := range leader.Members {
-			fi.addReplica(&s, m)
-		}
-		s.VotingHouseCount, s.PlannedVotingHouseCount = fi.countVotingHouses(leader)
-		slices.SortFunc(s.HousesWithCompleteCopy, collation.Compare)
-		fi.fillEvictions(&s, sf)
-		for _, st := range fi.facts.BoxStatuses {
-			for _, sh := range st.Shards {
-				if sh.Shard == sf.ID {
-					s.UnreplicatedWrites += sh.JournaledWriteCount
-					s.InFlightWrites += sh.PendingWriteCount - sh.JournaledWriteCount
-					s.LacksQuorum = s.LacksQuorum || sh.Partitioned && !known
-				}
-			}
-		}
-		fi.fillBacklogs(&s)
-		fi.fillLostFiles(&s)
-		s.Description = status.DescribeSpace(fi.facts.Translator, s)
-		list = append(list, s)
+		list = append(list, fi.buildSpace(sf))
 	}
 	return list
+}
+
+func (fi *factIndex) buildSpace(sf facts.Space) status.Space {
+	s := status.Space{ID: sf.ID, Name: sf.Name, Title: sf.Title, IsSite: sf.IsSite, IsBucket: sf.IsBucket, WantedCopies: sf.WantedCopies, HousesWithCompleteCopy: []string{}}
+	fi.fillHosting(&s, sf)
+	if sf.AlbumOwnerName != "" {
+		s.Title = fi.facts.Translator.Translate("space.albums", "name", sf.AlbumOwnerName)
+	} else if sf.IsBucket {
+		s.Title = fi.facts.Translator.Translate("space.bucket", "name", sf.Name)
+	} else if sf.IsSite {
+		s.Title = fi.facts.Translator.Translate("space.site", "name", sf.Name)
+	} else if s.Title == "" {
+		s.Title = status.DefaultSpaceTitle(fi.facts.Translator, cmp.Or(sf.OwnerName, sf.Name))
+	}
+	leader, known := fi.leaderStatus(sf.ID)
+	s.ReplicationKnown, s.Repair = known, fi.repairState(sf)
+	for _, m := range leader.Members {
+		fi.addReplica(&s, m)
+	}
+	s.VotingHouseCount, s.PlannedVotingHouseCount = fi.countVotingHouses(leader)
+	slices.SortFunc(s.HousesWithCompleteCopy, collation.Compare)
+	fi.fillEvictions(&s, sf)
+	for _, sh := range fi.shards[sf.ID] {
+		s.UnreplicatedWrites += sh.JournaledWriteCount
+		s.InFlightWrites += sh.PendingWriteCount - sh.JournaledWriteCount
+		if sh.Partitioned && !known {
+			s.LacksQuorum = true
+		}
+	}
+	fi.fillBacklogs(&s)
+	fi.fillLostFiles(&s)
+	s.Description = status.DescribeSpace(fi.facts.Translator, s)
+	return s
 }
 
 // addReplica adds one replica to the status of a space.
@@ -270,11 +291,9 @@ func (fi *factIndex) countVotingHouses(leader raftnode.ShardStatus) (current, pl
 // leaderStatus returns the shard status of the current leader. If several boxes claim to lead, the
 // highest term wins.
 func (fi *factIndex) leaderStatus(id ident.ShardID) (found raftnode.ShardStatus, ok bool) {
-	for _, st := range fi.facts.BoxStatuses {
-		for _, sh := range st.Shards {
-			if sh.Shard == id && sh.IsLeader && (!ok || sh.Term > found.Term) {
-				found, ok = sh, true
-			}
+	for _, sh := range fi.shards[id] {
+		if sh.IsLeader && (!ok || sh.Term > found.Term) {
+			found, ok = *sh.ShardStatus, true
 		}
 	}
 	return found, ok
@@ -307,11 +326,12 @@ func (fi *factIndex) offlineHouses() (names []string) {
 // not caught up, if another replica has diverged and holds writes that are not merged back yet, or
 // if box does not answer the heartbeats of the local box.
 func (fi *factIndex) isKnownIncomplete(id ident.ShardID, box ident.BoxID) bool {
-	for _, st := range fi.facts.BoxStatuses {
-		for _, sh := range st.Shards {
-			if sh.Shard == id && (sh.DiskRollback.StillBehind && st.Box == box || sh.DiskRollback.HasUnmergedBranch && st.Box != box) {
-				return true
-			}
+	for _, sh := range fi.shards[id] {
+		if sh.box == box && sh.DiskRollback.StillBehind {
+			return true
+		}
+		if sh.box != box && sh.DiskRollback.HasUnmergedBranch {
+			return true
 		}
 	}
 	return fi.isIgnoredBy(box)

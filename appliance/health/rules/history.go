@@ -21,6 +21,20 @@ type History struct {
 	leaderlessSince map[ident.ShardID]int64      // when each shard was first seen without a Raft leader, in Unix ms; not persisted
 	syncStalls      map[ident.ShardID]syncStall  // the spaces whose replication makes no progress; not persisted
 	syncBaselines   map[ident.BoxID]syncBaseline // when each box was first seen syncing, and its size then; not persisted
+	// keysByShard holds the keys of replicas, sorted by replica ID.
+	keysByShard map[ident.ShardID][]replicaKey
+}
+
+// withKeysByShard returns h with keysByShard set from its replicas.
+func (h History) withKeysByShard() History {
+	h.keysByShard = make(map[ident.ShardID][]replicaKey, len(h.replicas))
+	for k := range h.replicas {
+		h.keysByShard[k.Shard] = append(h.keysByShard[k.Shard], k)
+	}
+	for _, keys := range h.keysByShard {
+		slices.SortFunc(keys, func(a, b replicaKey) int { return cmp.Compare(a.ReplicaID, b.ReplicaID) })
+	}
+	return h
 }
 
 // replicaKey identifies one replica of a space. Replica IDs are never reused, so a house with a new
@@ -75,20 +89,21 @@ func (h History) Advance(f Facts) History { return h.advance(f, newFactIndex(f))
 
 // advance is like [History.Advance] for a caller that already has t, the index of f.
 func (h History) advance(f Facts, t *factIndex) History {
-	next := History{map[replicaKey]replicaHistory{}, map[ident.ShardID]int64{}, map[ident.ShardID]syncStall{}, map[ident.BoxID]syncBaseline{}}
-	old := map[ident.ShardID][]replicaKey{}
-	for k := range h.replicas {
-		old[k.Shard] = append(old[k.Shard], k)
+	next := History{
+		replicas:        make(map[replicaKey]replicaHistory, len(h.replicas)),
+		leaderlessSince: map[ident.ShardID]int64{},
+		syncStalls:      map[ident.ShardID]syncStall{},
+		syncBaselines:   map[ident.BoxID]syncBaseline{},
 	}
 	for _, sp := range f.Circle.Spaces {
-		for _, k := range old[sp.ID] {
+		for _, k := range h.keysByShard[sp.ID] {
 			next.replicas[k] = h.replicas[k]
 		}
 		leader, known := t.leaderStatus(sp.ID)
 		if known {
-			next.recordReplicasFromLeader(f, t, leader)
+			next.recordReplicasFromLeader(f, t, leader, h.keysByShard[sp.ID])
 		} else {
-			next.recordReplicasWithoutLeader(f, sp.ID)
+			next.recordReplicasWithoutLeader(t, sp.ID)
 			next.leaderlessSince[sp.ID] = cmp.Or(h.leaderlessSince[sp.ID], f.Now.UnixMilli())
 		}
 		s, ok := detectStall(f, t, leader)
@@ -108,12 +123,12 @@ func (h History) advance(f Facts, t *factIndex) History {
 			next.syncBaselines[st.Box] = prev
 		}
 	}
-	return next
+	return next.withKeysByShard()
 }
 
 // recordReplicasFromLeader records in the history which replicas of a space have all data, according to
-// leader, the status that the space's Raft leader reported.
-func (h History) recordReplicasFromLeader(f Facts, t *factIndex, leader raftnode.ShardStatus) {
+// leader, the status that the space's Raft leader reported. earlier lists the replicas that the history knew.
+func (h History) recordReplicasFromLeader(f Facts, t *factIndex, leader raftnode.ShardStatus, earlier []replicaKey) {
 	complete, members := map[ident.HouseID]bool{}, map[ident.ReplicaID]bool{}
 	for _, m := range leader.Members {
 		house, ok := t.houseIDByBox[m.Box]
@@ -133,8 +148,8 @@ func (h History) recordReplicasFromLeader(f Facts, t *factIndex, leader raftnode
 	if len(complete) < 2 {
 		return
 	}
-	for k := range h.replicas { // two houses have all data, so forget the replicas that were removed
-		if k.Shard == leader.Shard && !members[k.ReplicaID] {
+	for _, k := range earlier { // two houses have all data, so forget the replicas that were removed
+		if !members[k.ReplicaID] {
 			delete(h.replicas, k)
 		}
 	}
@@ -150,14 +165,12 @@ func (h replicaHistory) isKeepingUp(m raftnode.MemberStatus, applied uint64) boo
 
 // recordReplicasWithoutLeader records which reachable replicas of a space are still complete while the space
 // has no leader.
-func (h History) recordReplicasWithoutLeader(f Facts, shard ident.ShardID) {
-	for _, st := range f.BoxStatuses {
-		for _, sh := range st.Shards {
-			key := replicaKey{shard, sh.LocalReplicaID}
-			if prev, ok := h.replicas[key]; ok && sh.Shard == shard && prev.StillComplete && !sh.HasMissingChunks && sh.FailureReason == "" {
-				prev.LastComplete = f.Now.UnixMilli()
-				h.replicas[key] = prev
-			}
+func (h History) recordReplicasWithoutLeader(t *factIndex, shard ident.ShardID) {
+	for _, sh := range t.shards[shard] {
+		key := replicaKey{shard, sh.LocalReplicaID}
+		if prev, ok := h.replicas[key]; ok && prev.StillComplete && !sh.HasMissingChunks && sh.FailureReason == "" {
+			prev.LastComplete = t.facts.Now.UnixMilli()
+			h.replicas[key] = prev
 		}
 	}
 }
@@ -210,7 +223,7 @@ func DecodeHistory(b []byte) (p History, err error) {
 	for _, c := range s.Replicas {
 		p.replicas[replicaKey{c.Shard, c.ReplicaID}] = replicaHistory{HouseID: c.HouseID, LastComplete: c.LastComplete, StillComplete: c.StillComplete}
 	}
-	return p, nil
+	return p.withKeysByShard(), nil
 }
 
 // Encode returns the part of the history that survives a restart, in its on-disk format.
@@ -233,17 +246,15 @@ func (h History) HasDifferentReplicas(old History) bool {
 // Unlike detectStall, it uses the status that each replica reports about itself.
 func detectLeaderlessStall(f Facts, t *factIndex, shard ident.ShardID) (s syncStall, ok bool) {
 	s.since = f.Now.UnixMilli()
-	for _, st := range f.BoxStatuses {
-		for _, sh := range st.Shards {
-			if sh.Shard != shard || sh.LocalReplicaID == 0 {
-				continue
-			}
-			if !sh.HasMissingChunks || sh.FailureReason != "" { // a stopped replica is reported as a separate fault, not as a stall
-				return s, false
-			}
-			ok = ok || !t.isOutOfSpace(st.Box, shard)
-			s.bytes += uint64(st.ChunkBytes)
+	for _, sh := range t.shards[shard] {
+		if sh.LocalReplicaID == 0 {
+			continue
 		}
+		if !sh.HasMissingChunks || sh.FailureReason != "" { // a stopped replica is reported as a separate fault, not as a stall
+			return s, false
+		}
+		ok = ok || !t.isOutOfSpace(sh.box, shard)
+		s.bytes += uint64(t.boxStatuses[sh.box].ChunkBytes)
 	}
 	return s, ok
 }

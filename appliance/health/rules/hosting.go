@@ -8,7 +8,6 @@ import (
 	"redhen/appliance/health/facts"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
-	"redhen/provision/text/collation"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/placement"
 	"redhen/raftnode/maintenance/quota"
@@ -17,12 +16,11 @@ import (
 
 // housesWith returns the sorted names of the houses that have a box that satisfies match.
 func (fi *factIndex) housesWith(match func(facts.Box) bool) (names []string) {
-	for _, b := range fi.facts.Circle.Boxes {
+	for _, b := range fi.boxesByHouseName {
 		if match(b) {
 			names = append(names, fi.houseName(b.HouseID))
 		}
 	}
-	slices.SortFunc(names, collation.Compare)
 	return slices.Compact(names)
 }
 
@@ -45,12 +43,20 @@ func (fi *factIndex) classifyHouses(sf facts.Space) (h status.SpaceHosting) {
 // shardStatus returns the status that a box reported for a shard, or the zero value if it reported
 // none.
 func (fi *factIndex) shardStatus(box ident.BoxID, id ident.ShardID) (found raftnode.ShardStatus) {
-	for _, sh := range fi.boxStatuses[box].Shards {
-		if sh.Shard == id {
-			return sh
-		}
+	if sh := fi.findShardStatus(box, id); sh != nil {
+		return *sh
 	}
 	return found
+}
+
+// findShardStatus is like shardStatus, but returns nil if the box reported none.
+func (fi *factIndex) findShardStatus(box ident.BoxID, id ident.ShardID) *raftnode.ShardStatus {
+	for _, sh := range fi.shards[id] {
+		if sh.box == box {
+			return sh.ShardStatus
+		}
+	}
+	return nil
 }
 
 // mayHaveReplica reports whether box is reachable and may hold a replica of the space id. A
@@ -124,6 +130,8 @@ func (c *ruleContext) groupedFindings(describe func(status.Space, status.SpaceHo
 		spaces[i] = append(spaces[i], sp)
 		list[i].messageVariant, list[i].affectedSpaces = variant, append(list[i].affectedSpaces, sp.Name)
 		list[i].affectedLogins = append(list[i].affectedLogins, sp.MemberLogins...)
+	}
+	for i := range list {
 		list[i].messageArgs["spaces"] = status.ListSpaceTitles(c.Translator, spaces[i])
 	}
 	return list

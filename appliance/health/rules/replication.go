@@ -14,7 +14,7 @@ import (
 // buildReplication collects the facts about the replicas of one space from which its status summary
 // for users is written.
 func (fi *factIndex) buildReplication(sp status.Space, houses []status.House, history History) status.Replication {
-	f := fi.facts
+	f := &fi.facts
 	k := status.Replication{Now: f.Now, WantedCopies: sp.WantedCopies, SoleHolderHouse: sp.SoleHolderHouse, NoReplicaLeft: sp.Lost, NoSecondHouseFits: sp.IsTooLargeForSecondHouse(), SingleHouse: len(f.Circle.Houses) == 1, LocalDiskFull: f.DiskSpace.IsFull()}
 	k.FullHouses, k.FullHouseKeepers = sp.FullHouses, fi.listKeepers(sp.FullHouses...)
 	k.LastEviction, k.StayingHouses, k.AllEvicted = sp.LatestPendingEviction(), sp.StayingHouses, sp.AllEvicted
@@ -31,9 +31,10 @@ func (fi *factIndex) buildReplication(sp status.Space, houses []status.House, hi
 	if k.SingleHouse && len(k.HouseReplicas) == 1 && k.HouseReplicas[0].LastCompleteAt.IsZero() {
 		k.HouseReplicas[0].LastCompleteAt = f.Now // in a circle of one house, assume that this house has all data
 	}
-	for key, c := range history.replicas { // add houses that left the circle or dropped the space
+	for _, key := range history.keysByShard[sp.ID] { // add houses that left the circle or dropped the space
+		c := history.replicas[key]
 		gone := func(h status.HouseReplica) bool { return h.House == fi.houseName(c.HouseID) }
-		if key.Shard == sp.ID && !slices.ContainsFunc(k.HouseReplicas, gone) {
+		if !slices.ContainsFunc(k.HouseReplicas, gone) {
 			k.HouseReplicas = append(k.HouseReplicas, status.HouseReplica{House: fi.houseName(c.HouseID), LastCompleteAt: status.TimeFromMillis(c.LastComplete), IsLost: true})
 		}
 	}
@@ -86,11 +87,10 @@ func countLeaderlessSpace(houses []status.House, sp status.Space, k status.Repli
 // leader, it uses the list from the box with the highest Raft term among those that report one.
 func (fi *factIndex) shardMembers(id ident.ShardID) []raftnode.MemberStatus {
 	last, _ := fi.leaderStatus(id)
-	for _, st := range fi.facts.BoxStatuses {
-		for _, sh := range st.Shards {
-			if sh.Shard == id && len(sh.Members) > 0 && (len(last.Members) == 0 || !last.IsLeader && sh.Term > last.Term) {
-				last = sh
-			}
+	for _, sh := range fi.shards[id] {
+		isNewer := !last.IsLeader && sh.Term > last.Term
+		if len(sh.Members) > 0 && (len(last.Members) == 0 || isNewer) {
+			last = *sh.ShardStatus
 		}
 	}
 	return last.Members

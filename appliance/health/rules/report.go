@@ -169,6 +169,7 @@ func evaluateFacts(f Facts) *ruleContext {
 	f.ReplicationHistory = f.ReplicationHistory.advance(f, t)
 	s := &ruleContext{Facts: f, index: t, report: &r}
 	s.fillRestore()
+	r.Replication = slices.Grow(r.Replication, len(r.Spaces))
 	for i, sp := range r.Spaces {
 		if sf := f.Circle.Spaces[i]; sp.ID != ident.CircleShard || len(r.Spaces) == 1 { // the summary covers users' files, so skip the circle state unless it is the only shard
 			k := t.buildReplication(sp, r.Houses, f.ReplicationHistory)
@@ -178,6 +179,7 @@ func evaluateFacts(f Facts) *ruleContext {
 			countLeaderlessSpace(r.Houses, sp, k)
 			r.Replication = append(r.Replication, status.SpaceReplication{
 				Replication:       k,
+				Committed:         s.buildCommitted(sf, k),
 				Name:              sp.Name,
 				OwnerName:         cmp.Or(sf.Title, sf.OwnerName, sf.AlbumOwnerName, sf.Name),
 				CreatedAt:         sf.CreatedAt,
@@ -189,7 +191,6 @@ func evaluateFacts(f Facts) *ruleContext {
 			})
 		}
 	}
-	fillCommitted(&r, f)
 	r.Faults = findFaults(s)
 	r.AuthorFaults = findAuthorFaults(s)
 	if r.Summary = r.OverallSummary(f.Translator, true); f.Departure != nil {

@@ -42,6 +42,8 @@ type ruleContext struct {
 	Facts
 	index  *factIndex
 	report *status.Report
+	// committedIndex indexes the facts without the waiting writes. It is built when it is first needed.
+	committedIndex *factIndex
 }
 
 // FaultCatalog returns one fault of every kind that redhen can detect, most severe first. Their
