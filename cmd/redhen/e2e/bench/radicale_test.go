@@ -19,14 +19,16 @@ type radicaleServer struct {
 }
 
 func startRadicale(t *testing.T, events int) radicaleServer {
-	dir := seededDir(t, "radicale", func(dir string) {
-		calendar := filepath.Join(dir, "collection-root", "anna", "personal")
-		must(t, os.MkdirAll(calendar, 0o700))
-		must(t, os.WriteFile(filepath.Join(calendar, ".Radicale.props"), []byte(`{"tag": "VCALENDAR"}`), 0o600))
-		for n := range events {
-			must(t, os.WriteFile(filepath.Join(calendar, fmt.Sprint(n, ".ics")), []byte(eventText(n, "Event")), 0o600))
-		}
-	})
+	// Radicale's first request writes and flushes a cache file for each event, which takes minutes on a disk.
+	dir := t.TempDir()
+	runCommands(t, "mount -t tmpfs radicale %s", dir)
+	t.Cleanup(func() { runCommands(t, "umount %s", dir) })
+	calendar := filepath.Join(dir, "collection-root", "anna", "personal")
+	must(t, os.MkdirAll(calendar, 0o700))
+	must(t, os.WriteFile(filepath.Join(calendar, ".Radicale.props"), []byte(`{"tag": "VCALENDAR"}`), 0o600))
+	for n := range events {
+		must(t, os.WriteFile(filepath.Join(calendar, fmt.Sprint(n, ".ics")), []byte(eventText(n, "Event")), 0o600))
+	}
 	config := filepath.Join(t.TempDir(), "config")
 	must(t, os.WriteFile(config, fmt.Appendf(nil, "[storage]\nfilesystem_folder = %s\n", dir), 0o600))
 	h := newTestNetwork(t, 1).houses[0]
