@@ -37,6 +37,7 @@ type replica struct {
 	catalogInfo         catalogInfo
 	retainedUsage       retainedUsageCache
 	leaderCommit        atomic.Pointer[leaderCommit]
+	lastUsedBytes       atomic.Pointer[versionedSize]
 	lastWrite           atomic.Pointer[lastWriteRef]
 	replicaCtx          context.Context // canceled when the replica or the Node ends
 	cancelReplicaCtx    context.CancelFunc

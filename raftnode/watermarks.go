@@ -85,12 +85,22 @@ func (r *replica) usedBytes() (size int64, err error) {
 	if r.Shard == ident.CircleShard {
 		return 0, nil
 	}
-	err = r.StateStore.View(func(rd kv.Reader) error {
+	if last := r.lastUsedBytes.Load(); last != nil && last.version == r.StateStore.Version() {
+		return last.bytes, nil
+	}
+	err = r.StateStore.ViewWithVersion(func(rd kv.Reader, version kv.Version) error {
 		stats := catalog.View{Reader: rd}.Stats()
 		size = stats.TotalBytes + stats.RetainedBytes
+		r.lastUsedBytes.Store(&versionedSize{version, size})
 		return nil
 	})
 	return size, err
+}
+
+// versionedSize is a result of usedBytes, which every status report needs for every space.
+type versionedSize struct {
+	version kv.Version
+	bytes   int64
 }
 
 // commitWatermark returns the position of the last applied entry, provided that the Raft log has

@@ -16,3 +16,11 @@ func (s *Store) ViewWithVersion(fn func(Reader, Version) error) error {
 		return fn(r, Version{s.db, applied}) // a view holds dbMu
 	})
 }
+
+// Version returns the version that a view would have now. It is much cheaper than a view.
+func (s *Store) Version() Version {
+	s.dbMu.RLock()
+	defer s.dbMu.RUnlock()
+	applied, _ := s.AppliedPosition()
+	return Version{s.db, applied}
+}

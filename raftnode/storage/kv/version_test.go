@@ -12,6 +12,9 @@ func TestVersion_ChangesWithEveryState(t *testing.T) {
 			version = v
 			return nil
 		}))
+		if s.Version() != version {
+			t.Error("the store has another version than its view")
+		}
 		return version
 	}
 	put := func(s *Store, value string) {
