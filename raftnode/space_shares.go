@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"redhen/provision/ident"
+	"redhen/provision/text/collation"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -83,4 +84,22 @@ func (s *Space) LocalRootDigest() (digest catalog.Digest) {
 		return nil
 	})
 	return digest
+}
+
+// maxProbedNames limits the names that [Space.LacksName] reads. For a larger folder, the overhead of a
+// real search does not matter.
+const maxProbedNames = 1000
+
+// LacksName reports whether the local replica shows that a search of a folder would find nothing. It
+// lets a search skip most of a user's shared folders without opening them.
+func (s *Space) LacksName(folder catalog.NodeID, query collation.Query) (isLacking bool) {
+	rep := s.localReplica()
+	if rep == nil {
+		return false
+	}
+	err := s.withView(rep, func(v catalog.View) error {
+		isLacking = v.LacksName(folder, query, maxProbedNames)
+		return nil
+	})
+	return isLacking && err == nil
 }

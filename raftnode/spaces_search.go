@@ -37,7 +37,7 @@ func (s *Space) queryOrSearch(v catalog.View, q readRequest, now catalog.Clock) 
 	if q.Kind != readKindSearch {
 		return queryCatalog(v, q, now)
 	}
-	found, scanned := nameindex.Search(s.core.replicaDir.ShardPath(s.id, statedir.SuffixNameIndex), v, q.Path, q.Limit)
+	found, scanned := nameindex.Search(s.core.replicaDir.ShardPath(s.id, statedir.SuffixNameIndex), &s.core.changeLog, v, q.Path, q.Limit)
 	if scanned >= s.core.cfg.NameIndexThreshold {
 		s.core.hooks.onSlowSearch(s.id)
 	}

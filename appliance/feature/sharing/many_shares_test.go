@@ -18,6 +18,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/testtier"
 	"redhen/provision/testtier/testkit"
+	"redhen/provision/text/collation"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -85,6 +86,7 @@ func (e *sheetEnv) checkShareShortcuts(own *space.FS, paths []string) {
 			e.t.Fatalf("the share of %s has the digest %v, want %v", a.Title, got, want)
 		}
 	}
+	e.checkSearchShortcut(own.Account())
 	quick := albums.Audience()
 	thorough := audience.Service{CircleState: quick.CircleState, OpenSpace: quick.OpenSpace, Now: quick.Now}
 	all := testkit.Value(thorough.Load(ctx, own))
@@ -96,6 +98,22 @@ func (e *sheetEnv) checkShareShortcuts(own *space.FS, paths []string) {
 		some := testkit.Value(quick.LoadFor(ctx, own, entry))
 		if d := cmp.Diff(all.Readers(entry), some.Readers(entry)); d != "" {
 			e.t.Fatalf("readers of %s (-all +some):\n%s", path, d)
+		}
+	}
+}
+
+// checkSearchShortcut checks that a search skips exactly the shares in which it would find nothing.
+func (e *sheetEnv) checkSearchShortcut(owner ident.AccountID) {
+	albums := albumsOf(e.Box)
+	for _, a := range testkit.Value(albums.SharedByUser(owner)) {
+		for _, text := range []string{"a.txt", "secret", "old", "ostrich"} {
+			found, _, err := albums.FS(a, owner).Search(e.t.Context(), text, 1)
+			if err != nil {
+				continue // the share is in the trash
+			}
+			if got := albums.NewShareFinder().MayMatch(a.Share, collation.ParseQuery(text)); got != (len(found) > 0) {
+				e.t.Fatalf("MayMatch(%s, %q) = %v, but the search finds %v", a.Title, text, got, found)
+			}
 		}
 	}
 }

@@ -41,6 +41,19 @@ func (v View) Search(text string, limit int) []SearchResult {
 	})
 }
 
+// LacksName reports whether it is certain that no name below a directory matches a query. It gives up
+// after maxNames names.
+func (v View) LacksName(dir NodeID, query collation.Query, maxNames int) bool {
+	dir, _, _ = v.resolveAlias(dir)
+	for _, name := range v.walkNamesFrom(dir, func(NodeID, Digest) bool { return true }) {
+		maxNames--
+		if maxNames < 0 || query.Matches(string(name)) {
+			return false
+		}
+	}
+	return true
+}
+
 // LookupSearchKeys returns the entries at the given keys, at most limit of them. It skips keys that have
 // no entry or are inside a removed directory.
 func (v View) LookupSearchKeys(limit int, keys iter.Seq[SearchKey]) (list []SearchResult) {
@@ -104,13 +117,30 @@ func (v View) WalkNames(enter func(NodeID, Digest) bool) iter.Seq2[NodeID, []byt
 }
 
 func (v View) walkNamesFrom(top NodeID, enter func(NodeID, Digest) bool) iter.Seq2[NodeID, []byte] {
+	return v.walkChangedNamesFrom(top, func(dir NodeID, digest Digest) (map[string]bool, bool) { return nil, !enter(dir, digest) })
+}
+
+// ChangesOf returns the names that may have changed in a directory, which now has the given digest, as
+// [ChangeLog.ChangedNames] does. It returns false if any name may have changed.
+type ChangesOf func(NodeID, Digest) (names map[string]bool, isKnown bool)
+
+// WalkChangedNames is like [View.WalkNames], but yields only the names that may have changed, and
+// enters only the directories among them.
+func (v View) WalkChangedNames(changesOf ChangesOf) iter.Seq2[NodeID, []byte] {
+	return v.walkChangedNamesFrom(RootNodeID, changesOf)
+}
+
+func (v View) walkChangedNamesFrom(top NodeID, changesOf ChangesOf) iter.Seq2[NodeID, []byte] {
 	return func(yield func(NodeID, []byte) bool) {
 		var e Entry
 		for dirs := []NodeID{top}; len(dirs) > 0; dirs = dirs[1:] {
-			if !enter(dirs[0], v.dirDigest(dirs[0])) {
-				continue
+			var rows iter.Seq2[[]byte, []byte]
+			if names, isKnown := changesOf(dirs[0], v.dirDigest(dirs[0])); isKnown {
+				rows = v.rowsByName(dirs[0], names)
+			} else {
+				rows = v.Reader.Scan(nameKey(dirs[0], ""), nil)
 			}
-			for k, b := range v.Reader.Scan(nameKey(dirs[0], ""), nil) {
+			for k, b := range rows {
 				if len(k) == keyNameOffset {
 					continue // the root's own row
 				}
@@ -122,6 +152,23 @@ func (v View) walkNamesFrom(top NodeID, enter func(NodeID, Digest) bool) iter.Se
 				if !yield(dirs[0], k[keyNameOffset:]) {
 					return
 				}
+			}
+		}
+	}
+}
+
+// rowsByName iterates over the rows that a directory has for some names, in the order of their keys.
+func (v View) rowsByName(dir NodeID, names map[string]bool) iter.Seq2[[]byte, []byte] {
+	var keys [][]byte
+	for name := range names {
+		keys = append(keys, v.nameKeyFor(dir, name))
+	}
+	slices.SortFunc(keys, bytes.Compare)
+	keys = slices.CompactFunc(keys, bytes.Equal)
+	return func(yield func(key, row []byte) bool) {
+		for _, key := range keys {
+			if row := v.Reader.Get(key); row != nil && !yield(key, row) {
+				return
 			}
 		}
 	}

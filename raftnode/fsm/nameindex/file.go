@@ -92,9 +92,18 @@ func openIndex(raw *os.File, buf *[]byte) (*indexReader, error) {
 // changes with every change in the directory's subtree. If so, the index is current for the
 // directory and everything below it.
 func (r *indexReader) hasDirDigest(dir catalog.NodeID, digest catalog.Digest) bool {
-	row := append(dir[:], digest[:]...)
-	_, ok := sort.Find(len(r.dirRows)/dirRowSize, func(i int) int { return bytes.Compare(row, r.dirRows[i*dirRowSize:][:dirRowSize]) })
-	return ok
+	recorded, ok := r.dirDigest(dir)
+	return ok && recorded == digest
+}
+
+// dirDigest returns the digest that a directory had when the index was written.
+func (r *indexReader) dirDigest(dir catalog.NodeID) (catalog.Digest, bool) {
+	row := func(i int) []byte { return r.dirRows[i*dirRowSize:][:dirRowSize] }
+	i, ok := sort.Find(len(r.dirRows)/dirRowSize, func(i int) int { return bytes.Compare(dir[:], row(i)[:dirIDSize]) })
+	if !ok {
+		return catalog.Digest{}, false
+	}
+	return catalog.Digest(row(i)[dirIDSize:]), true
 }
 
 // matchingKeys iterates over the keys of the names that match query. It reads only the pages whose

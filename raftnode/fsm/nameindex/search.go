@@ -5,7 +5,8 @@
 // The index holds the names in all directories at the time it was written, and the digest that each
 // directory had then. A digest is a short value that changes whenever anything below its directory
 // changes. A search descends from the root for as long as the digests differ, reads those
-// directories from the state, and uses the index for the rest. The index therefore needs no
+// directories from the state, and uses the index for the rest. If a [catalog.ChangeLog] knows which
+// names have changed in a directory, the search reads only those. The index therefore needs no
 // notification of a write, a snapshot, a new era (a restart of the Raft group after most voters
 // were lost) or a run of another release. An outdated, corrupt or missing index makes a search
 // slower but never changes its results.
@@ -29,8 +30,8 @@ const dirScanCostInNames = 30
 
 // Search returns the same results as [catalog.View.Search], using the index file at path. The
 // scanCost result is the number of names that it read, or may have had to read, from v because the
-// index was outdated or unusable. Rebuilding the index would save that cost.
-func Search(path string, v catalog.View, text string, limit int) (found []catalog.SearchResult, scanCost int64) {
+// index was outdated or unusable. Rebuilding the index would save that cost. log may be nil.
+func Search(path string, log *catalog.ChangeLog, v catalog.View, text string, limit int) (found []catalog.SearchResult, scanCost int64) {
 	query := collation.ParseQuery(text)
 	if query.IsEmpty() || limit <= 0 {
 		return nil, 0
@@ -38,7 +39,7 @@ func Search(path string, v catalog.View, text string, limit int) (found []catalo
 	if !v.FormatState().IsFullyUpgraded() { // the index cannot be used during a format upgrade, because directory digests are missing or name keys are outdated
 		return v.Search(text, limit), 0
 	}
-	if found, scanCost, err := searchWithIndex(path, v, query, limit); err == nil {
+	if found, scanCost, err := searchWithIndex(path, log, v, query, limit); err == nil {
 		return found, scanCost
 	}
 	stats := v.Stats()
@@ -73,7 +74,7 @@ func IsOutdated(path string, v catalog.View, minScanCost int64) bool {
 	return cost >= minScanCost
 }
 
-func searchWithIndex(path string, v catalog.View, query collation.Query, limit int) ([]catalog.SearchResult, int64, error) {
+func searchWithIndex(path string, log *catalog.ChangeLog, v catalog.View, query collation.Query, limit int) ([]catalog.SearchResult, int64, error) {
 	raw, err := os.Open(path)
 	if err != nil {
 		return nil, 0, err
@@ -85,7 +86,7 @@ func searchWithIndex(path string, v catalog.View, query collation.Query, limit i
 	if err != nil {
 		return nil, 0, err
 	}
-	c := searchChangedDirs(f, v, query, limit)
+	c := searchChangedDirs(f, log, v, query, limit)
 	found := v.LookupSearchKeys(limit, c.mergeWithIndex(f.matchingKeys(query)))
 	return found, c.scanCost, f.searchErr
 }
@@ -93,23 +94,27 @@ func searchWithIndex(path string, v catalog.View, query collation.Query, limit i
 // changedDirMatches holds the search results from the directories that have changed since the index
 // was written.
 type changedDirMatches struct {
-	changedDirs map[catalog.NodeID]bool
-	matches     []catalog.SearchKey // the first matches, in key order
+	changedDirs map[catalog.NodeID]bool // those that were read whole
+	matches     []catalog.SearchKey     // the first matches, in key order
 	scanCost    int64
 }
 
 // searchChangedDirs searches the directories of v whose digests differ from those in the index.
-func searchChangedDirs(f *indexReader, v catalog.View, query collation.Query, limit int) changedDirMatches {
+func searchChangedDirs(f *indexReader, log *catalog.ChangeLog, v catalog.View, query collation.Query, limit int) changedDirMatches {
 	c := changedDirMatches{changedDirs: map[catalog.NodeID]bool{}}
 	var matchesInDir int // matches in the current directory
-	differs := func(dir catalog.NodeID, digest catalog.Digest) bool {
-		if f.hasDirDigest(dir, digest) {
-			return false
+	changesOf := func(dir catalog.NodeID, digest catalog.Digest) (map[string]bool, bool) {
+		indexed, ok := f.dirDigest(dir)
+		if ok && indexed == digest {
+			return nil, true
 		}
-		c.changedDirs[dir], c.scanCost, matchesInDir = true, c.scanCost+dirScanCostInNames, 0
-		return true
+		c.scanCost += dirScanCostInNames
+		matchesInDir = 0
+		names, isKnown := log.ChangedNames(dir, indexed, digest)
+		c.changedDirs[dir] = !isKnown
+		return names, isKnown
 	}
-	for dir, name := range v.WalkNames(differs) {
+	for dir, name := range v.WalkChangedNames(changesOf) {
 		if c.scanCost++; matchesInDir == limit || !query.Matches(string(name)) {
 			continue
 		}
@@ -129,7 +134,7 @@ func (c *changedDirMatches) sortAndTruncate(limit int) {
 }
 
 // mergeWithIndex merges the matches in c with the matches from the index, in key order. It drops
-// the index's matches in directories that have changed.
+// the index's matches in directories that were read whole. Its other matches may have been deleted.
 func (c changedDirMatches) mergeWithIndex(indexed iter.Seq[catalog.SearchKey]) iter.Seq[catalog.SearchKey] {
 	return func(yield func(catalog.SearchKey) bool) {
 		rest := c.matches
@@ -139,7 +144,8 @@ func (c changedDirMatches) mergeWithIndex(indexed iter.Seq[catalog.SearchKey]) i
 					return
 				}
 			}
-			if !c.changedDirs[k.Dir] && !yield(k) {
+			isDuplicate := len(rest) > 0 && rest[0] == k
+			if !c.changedDirs[k.Dir] && !isDuplicate && !yield(k) {
 				return
 			}
 		}

@@ -29,6 +29,7 @@ type testSpace struct {
 	t         testing.TB
 	tx        kv.Writer
 	indexPath string
+	log       *catalog.ChangeLog // may be nil
 	rnd       *rand.Rand
 	level     uint64
 	seq       uint64
@@ -51,7 +52,7 @@ var must = testkit.Must
 func (s *testSpace) applyOp(op catalog.Op) catalog.NodeID {
 	s.seq++
 	w := catalog.Write{ID: catalog.WriteID{Box: "box", Incarnation: 1, Seq: s.seq}, DedupFloor: s.seq, Time: s.now, LeaderTime: s.now, Op: op}
-	out, err := catalog.Apply(s.tx, s.seq, w.ForLevel(s.level), nil)
+	out, err := s.log.Apply(s.tx, s.seq, w.ForLevel(s.level), nil)
 	must(s.t, err)
 	return out.Node
 }
@@ -129,7 +130,7 @@ func (s *testSpace) populate(dirs, files int) {
 // their nodes. It returns the number of results.
 func (s *testSpace) checkSearch(text string, limit int) int {
 	s.t.Helper()
-	got, _ := Search(s.indexPath, s.view(), text, limit)
+	got, _ := Search(s.indexPath, s.log, s.view(), text, limit)
 	if want := s.view().Search(text, limit); !reflect.DeepEqual(got, want) {
 		s.t.Fatalf("write %d, %q, limit %d: got %d, want %d\n%v\n%v", s.seq, text, limit, len(got), len(want), got, want)
 	}
@@ -151,6 +152,9 @@ func TestSearch_MatchesFullScan(t *testing.T) {
 	testtier.LongOnly(t)
 	for seed := range *seedCount {
 		s, hits := newTestSpace(t, seed, 1+seed%2), 0
+		if seed%3 != 0 {
+			s.log = new(catalog.ChangeLog)
+		}
 		s.populate(25, 400)
 		s.checkSearch("oma", 10)
 		s.level = 2 // upgrades the format; a space created at level 1 (even seeds) lacks digests for most directories
@@ -173,6 +177,23 @@ func TestSearch_MatchesFullScan(t *testing.T) {
 		if hits < 50 {
 			t.Errorf("seed %d: %d hits prove little", seed, hits)
 		}
+	}
+}
+
+func TestSearch_ReadsOnlyLoggedNamesOfAChangedDirectory(t *testing.T) {
+	s := newTestSpace(t, 1, 2)
+	s.log = new(catalog.ChangeLog)
+	camera := s.mkdir(catalog.RootNodeID, "Camera")
+	for n := range 500 {
+		s.putFile(camera, fmt.Sprint("IMG ", n))
+	}
+	s.rebuildIndex()
+	s.putFile(camera, "IMG 499 edited")
+	s.applyOp(catalog.Op{Kind: catalog.Move, Dir: camera, Name: "IMG 499", Node: s.fileNodes[499], ToDir: camera, ToName: "img 499"})
+	s.applyOp(catalog.Op{Kind: catalog.Remove, Dir: camera, Name: "IMG 49", Node: s.fileNodes[49]})
+	s.checkSearch("49", 100)
+	if found, cost := Search(s.indexPath, s.log, s.view(), "499", 10); len(found) != 2 || cost > 3*dirScanCostInNames {
+		t.Errorf("got %d results at a cost of %d names", len(found), cost)
 	}
 }
 
@@ -205,7 +226,7 @@ func TestSearch_ReadsOnlyChangedDirs(t *testing.T) {
 	want := func(when string, rows int, read int64) {
 		t.Helper()
 		var gotRows int
-		found, gotRead := Search(s.indexPath, catalog.View{Reader: countingReader{s.tx, &gotRows}}, "7-49", 10)
+		found, gotRead := Search(s.indexPath, s.log, catalog.View{Reader: countingReader{s.tx, &gotRows}}, "7-49", 10)
 		if len(found) != 1 || gotRows != rows || gotRead != read {
 			t.Errorf("%s: found %d by %d rows, which count as %d; want 1, %d, %d", when, len(found), gotRows, gotRead, rows, read)
 		}
@@ -231,7 +252,7 @@ func TestSearch_FallsBackOnCorruptIndex(t *testing.T) {
 		for _, b := range [][]byte{flipped, intact[:at]} {
 			must(t, os.WriteFile(s.indexPath, b, 0o600))
 			s.checkSearch("7", 1000)
-			if _, read := Search(s.indexPath, s.view(), "7", 1000); read == 0 {
+			if _, read := Search(s.indexPath, s.log, s.view(), "7", 1000); read == 0 {
 				t.Fatalf("harm at %d of %d is not noticed", at, len(intact))
 			}
 		}
@@ -354,7 +375,7 @@ func BenchmarkSearch(b *testing.B) {
 	for _, text := range []string{"nowhere", "qq", "0054321", "54321", "müller 77", "jpg"} {
 		run("walk/"+text, func(_ *testing.B, v catalog.View) { v.Search(text, 5000) })
 		run("sieve/"+text, func(b *testing.B, v catalog.View) {
-			found, _ := Search(s.indexPath, v, text, 5000)
+			found, _ := Search(s.indexPath, s.log, v, text, 5000)
 			b.ReportMetric(float64(len(found)), "hits")
 		})
 	}

@@ -1,10 +1,12 @@
 package album
 
 import (
+	"path"
 	"sync"
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/text/collation"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -43,6 +45,25 @@ func (f *ShareFinder) Find(share *circlestate.Share) catalog.SharedEntry {
 		f.bySpace[share.Space] = locations
 	}
 	return locations.Of(share.Folder)
+}
+
+// nameProber is implemented by the [space.Replica] of a space.
+type nameProber interface {
+	LacksName(folder catalog.NodeID, query collation.Query) bool
+}
+
+// MayMatch reports whether a search in a share may find something. It returns true if share is nil, or
+// if this box cannot tell.
+func (f *ShareFinder) MayMatch(share *circlestate.Share, query collation.Query) bool {
+	entry := f.Find(share)
+	if entry.Path == "" {
+		return true
+	}
+	if share.IsFile() {
+		return query.Matches(path.Base(entry.Path))
+	}
+	replica, ok := f.albums.fullViewConfig(circlestate.Space{ID: share.Space}, "").Replica.(nameProber)
+	return !ok || !replica.LacksName(entry.Node, query)
 }
 
 // eventInputs holds what the circle state contributes to the events of one album or folder share.

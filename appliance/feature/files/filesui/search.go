@@ -2,7 +2,6 @@ package filesui
 
 import (
 	"context"
-	"path"
 	"slices"
 	"time"
 
@@ -51,20 +50,14 @@ func (p pathRequest) search(query string, by sortOrder) (found listing, err erro
 	return found, nil
 }
 
-// mayContain returns a filter that skips the shared files whose names are known not to match a query.
+// mayContain returns a filter that skips the shares whose names are known not to match a query.
 func (p pathRequest) mayContain(query string) func(album.Album) bool {
 	if p.cfg.Albums == nil {
 		return nil // there are no shared folders to filter
 	}
 	wanted := collation.ParseQuery(query)
 	finder := p.cfg.Albums.NewShareFinder()
-	return func(a album.Album) bool {
-		if !a.IsSharedFile() {
-			return true
-		}
-		filePath := finder.Find(a.Share).Path
-		return filePath == "" || wanted.Matches(path.Base(filePath))
-	}
+	return func(a album.Album) bool { return finder.MayMatch(a.Share, wanted) }
 }
 
 func withoutHiddenPhotos(entries []space.Info) []space.Info {
