@@ -3,7 +3,9 @@
 package albums_test
 
 import (
+	"cmp"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -114,6 +116,30 @@ func TestFollower_PassesOnChanges(t *testing.T) {
 		e.remove("/Trip/a.jpg")
 		time.Sleep(3 * time.Second)
 		f.wantErr("the withdrawn photo", errOf(e.album.Stat(ctx, "/a.jpg")), space.ErrNotFound)
+	})
+}
+
+// Uploads change the folder of the originals, so the follower relies on the names that have changed.
+func TestFollower_FindsRandomEditsAmongUploads(t *testing.T) {
+	withTestEnv(t, func(f testEnv) {
+		e := f.follow("owner", f.createAlbum("Summer"))
+		rng := rand.New(rand.NewPCG(1, 1))
+		names := []string{"/a.jpg", "/b.jpg", "/c.jpg"}
+		want := map[string]string{}
+		for _, name := range names {
+			e.add("/Camera" + name)
+			want[name] = ""
+		}
+		for n := range 20 {
+			upload := fmt.Sprint("/Camera/", n, ".jpg")
+			e.writeFile(e.own, upload, upload)
+			if rng.IntN(3) == 0 {
+				name := names[rng.IntN(len(names))]
+				want[name] = map[string]string{"": "hidden", "hidden": ""}[want[name]]
+				e.set(e.own, "/Camera"+name, photometa.VisibilityProp, []byte(cmp.Or(want[name], "archived")))
+			}
+			e.want(photometa.VisibilityProp, want)
+		}
 	})
 }
 

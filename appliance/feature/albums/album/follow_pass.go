@@ -35,6 +35,10 @@ type albumIndex struct {
 	hasOwnPhotos bool // see isOwnPhoto
 	// couldGetPhotos is set if the album could still get photos of the user when it was last read.
 	couldGetPhotos bool
+	// lastRoot is the digest of the local replica, which is valid until rootChanged is closed. It is zero
+	// if the box has no replica, and is therefore not told of changes.
+	lastRoot    catalog.Digest
+	rootChanged <-chan struct{}
 }
 
 // indexedCopy remembers the last comparison of a copy with its original, so that most passes need
@@ -46,6 +50,7 @@ type indexedCopy struct {
 	isUnmatched bool   // the file has no known original, and none with its content was found
 	// folder holds the original. The copy was up to date when the folder had folderDigest.
 	folder       string
+	name         string // of the original; empty if it is missing
 	folderDigest catalog.Digest
 	searchedAt   time.Time // when the lost original was last searched for; zero unless it is lost
 }
@@ -55,10 +60,10 @@ type followPass struct {
 	*ownerFollower
 	onlyHides bool
 
-	folderDigests  map[string]catalog.Digest // each is read before the originals in its folder
-	ownFiles       map[int64][]string        // the paths of the user's files by size; read on demand
-	searchedDigest catalog.Digest            // of the user's root folder before ownFiles was read
-	trash          *trashIndex               // read on demand
+	folders        map[string]*originalsFolder // each is read before the originals in its folder
+	ownFiles       map[int64][]string          // the paths of the user's files by size; read on demand
+	searchedDigest catalog.Digest              // of the user's root folder before ownFiles was read
+	trash          *trashIndex                 // read on demand
 	albumChanges   []<-chan struct{}
 	needsLaterPass bool // a later pass must look for the original of a new file, or for a lost one
 }
@@ -92,7 +97,12 @@ type copyUpdate struct {
 
 func (p *followPass) followAlbum(ctx context.Context, sp circlestate.Space, index *albumIndex) error {
 	a := followedAlbum{sp, space.New(p.Albums.fullViewConfig(sp, p.owner))}
-	p.albumChanges = append(p.albumChanges, a.fs.Changed())
+	changed := a.fs.Changed()
+	p.albumChanges = append(p.albumChanges, changed)
+	if changed != index.rootChanged || index.lastRoot == (catalog.Digest{}) { // a closed channel is replaced
+		index.rootChanged = changed
+		index.lastRoot = p.Albums.localRootDigest(sp.ID)
+	}
 	files, err := p.readCopies(ctx, a, index)
 	if err != nil {
 		return fmt.Errorf("read album: %w", err)
@@ -115,13 +125,11 @@ func (p *followPass) followAlbum(ctx context.Context, sp circlestate.Space, inde
 
 // readCopies updates the index of an album, and returns the copies that may be out of date.
 func (p *followPass) readCopies(ctx context.Context, a followedAlbum, index *albumIndex) (files []space.Info, _ error) {
-	statCtx, cancel := context.WithTimeout(ctx, albumReadTimeout)
-	defer cancel()
-	root, err := a.fs.Stat(statCtx, "/")
+	digest, err := rootDigest(ctx, a, index)
 	if err != nil {
 		return nil, err
 	}
-	isStale := index.copies == nil || root.DirDigest != index.digest
+	isStale := index.copies == nil || digest != index.digest
 	for _, c := range index.copies {
 		isStale = isStale || !p.isCurrent(ctx, c)
 	}
@@ -144,12 +152,23 @@ func (p *followPass) readCopies(ctx context.Context, a followedAlbum, index *alb
 		}
 	})
 	if err == nil {
-		index.digest = root.DirDigest
+		index.digest = digest
 		index.copies = copies
 		index.isIrrelevant = len(copies) == 0 && !hasOwnPhotos
 		index.hasOwnPhotos = hasOwnPhotos
 	}
 	return files, err
+}
+
+// rootDigest returns the current digest of an album.
+func rootDigest(ctx context.Context, a followedAlbum, index *albumIndex) (catalog.Digest, error) {
+	if index.lastRoot != (catalog.Digest{}) {
+		return index.lastRoot, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, albumReadTimeout)
+	defer cancel()
+	root, err := a.fs.Stat(ctx, "/")
+	return root.DirDigest, err
 }
 
 func (p *followPass) mayHaveOriginal(a followedAlbum, file space.Info) bool {
@@ -174,6 +193,10 @@ func (p *followPass) isCurrent(ctx context.Context, c *indexedCopy) bool {
 		p.needsLaterPass = p.needsLaterPass || !isSearchDue
 		return !isSearchDue
 	}
+	if c.name != "" && p.isUnchangedSince(ctx, c.folder, c.name, c.folderDigest) {
+		c.folderDigest = digest
+		return true
+	}
 	src, err := p.own.Locate(ctx, c.node)
 	if ignoreNotFound(err) != nil || sourceState(src) != c.srcState {
 		return false
@@ -186,16 +209,6 @@ func (p *followPass) isCurrent(ctx context.Context, c *indexedCopy) bool {
 // a missing original.
 func sourceState(src space.Info) uint32 {
 	return crc32.ChecksumIEEE(append(newOriginal(0, src).encode(), src.Path...))
-}
-
-// folderDigest returns the digest of a folder of the user's own space, or zero if it has none.
-func (p *followPass) folderDigest(ctx context.Context, folder string) catalog.Digest {
-	digest, ok := p.folderDigests[folder]
-	if !ok {
-		info, _ := p.own.Stat(ctx, folder)
-		digest, p.folderDigests[folder] = info.DirDigest, info.DirDigest
-	}
-	return digest
 }
 
 // compare returns the changes that bring a copy up to date. If there are none, it records that in c.
@@ -227,7 +240,7 @@ func (p *followPass) compare(ctx context.Context, a followedAlbum, file space.In
 	*c = indexedCopy{state: c.state}
 	if len(props) == 0 && (!mayBeMoving || located.IsDir || !didExist && p.Now().Sub(file.CreatedAt) > moveGracePeriod) {
 		c.node, c.srcState = o.node(), sourceState(located)
-		c.folder, _ = space.Split(cmp.Or(located.Path, "/")) // a missing original can return anywhere
+		c.folder, c.name = space.Split(cmp.Or(located.Path, "/")) // a missing original can return anywhere
 		if mayBeMoving && !located.IsDir {
 			c.searchedAt = p.Now()
 			c.folderDigest = p.searchedDigest

@@ -139,7 +139,7 @@ func (f *ownerFollower) run(ctx context.Context) {
 	retryDelay, wasChanged := time.Second, true
 	for ctx.Err() == nil {
 		role, start, wake := f.role(), time.Now(), []<-chan struct{}{f.CircleChanged(), f.own.Changed()}
-		p := &followPass{ownerFollower: f, onlyHides: role == rolePartitioned, folderDigests: map[string]catalog.Digest{}}
+		p := &followPass{ownerFollower: f, onlyHides: role == rolePartitioned, folders: map[string]*originalsFolder{}}
 		var err error
 		if role != roleNone {
 			err = p.run(ctx)
@@ -183,16 +183,19 @@ func (f *ownerFollower) wait(ctx context.Context, current role, channels []<-cha
 	}
 }
 
+// activeAlbumsKey is the key under which activeAlbums is derived. All followers share the list.
+type activeAlbumsKey struct{}
+
+func activeAlbums(v circlestate.View) []circlestate.Space {
+	return slices.DeleteFunc(v.Spaces(), func(sp circlestate.Space) bool { return !v.IsAlbum(sp) || sp.DeletedAt != 0 })
+}
+
 // run compares the owner's copies in all albums with their originals. An album that fails does not
 // stop the others.
 func (p *followPass) run(ctx context.Context) error {
 	var spaces []circlestate.Space
 	err := p.Albums.CircleState.ViewCircleState(func(v circlestate.View) error {
-		for _, sp := range v.Spaces() {
-			if v.IsAlbum(sp) && sp.DeletedAt == 0 {
-				spaces = append(spaces, sp)
-			}
-		}
+		spaces = circlestate.Derive(v, activeAlbumsKey{}, activeAlbums)
 		return nil
 	})
 	if err != nil {
@@ -201,7 +204,7 @@ func (p *followPass) run(ctx context.Context) error {
 	root, _ := p.own.Stat(ctx, "/") // after an error, the pass fails at the first original
 	additions := AdditionsIn(root)
 	earlier := p.albums
-	p.albums = map[ident.ShardID]*albumIndex{}
+	p.albums = make(map[ident.ShardID]*albumIndex, len(spaces))
 	var errs []error
 	for _, sp := range spaces {
 		index := earlier[sp.ID]

@@ -14,32 +14,45 @@ import (
 	"redhen/appliance/media/photometa"
 	"redhen/provision/ident"
 	"redhen/provision/text/collation"
+	"redhen/raftnode/fsm/catalog"
 )
+
+// maxFoundImportedPhotos is the number of photos above which one walk over all files is cheaper than
+// the further pages of [space.FS.Find].
+const maxFoundImportedPhotos = 2500
 
 // scanImportedAlbums finds the albums to which a user's imported photos belonged at their source.
 // The importer records the album titles in a file property of each photo. The result maps each
 // title to the paths of its photos.
 func scanImportedAlbums(ctx context.Context, fs *space.FS) (map[string][]string, error) {
 	found := map[string][]string{}
-	for dirs := []string{"/"}; len(dirs) > 0; dirs = dirs[1:] {
-		list, err := fs.List(ctx, dirs[0])
+	count := 0
+	for info, err := range fs.Find(ctx, "/", catalog.FileQuery{RequiredProp: photometa.AlbumsProp}) {
 		if err != nil {
 			return nil, err
 		}
-		for _, info := range list {
-			var titles []string
-			if info.IsDir {
-				dirs = append(dirs, info.Path)
-			} else if photometa.IsPhotoOrVideo(info.Name) && !info.IsWithheld() {
-				_ = json.Unmarshal(info.Props[photometa.AlbumsProp], &titles) // most photos do not have the property
-			}
-			for _, title := range titles {
-				found[sharedspace.TruncateTitle(title)] = append(found[sharedspace.TruncateTitle(title)], info.Path)
-			}
+		count++
+		if count > maxFoundImportedPhotos {
+			clear(found)
+			return found, fs.WalkFiles(ctx, "/", func(info space.Info) { addToImportedAlbums(found, info) })
+		}
+		addToImportedAlbums(found, info)
+	}
+	return found, nil
+}
+
+func addToImportedAlbums(albums map[string][]string, info space.Info) {
+	value := info.Props[photometa.AlbumsProp]
+	if value == nil || !photometa.IsPhotoOrVideo(info.Name) || info.IsWithheld() {
+		return
+	}
+	var titles []string
+	_ = json.Unmarshal(value, &titles) // any other value names no album
+	for _, title := range titles {
+		if title = sharedspace.TruncateTitle(title); title != "" {
+			albums[title] = append(albums[title], info.Path)
 		}
 	}
-	delete(found, "")
-	return found, nil
 }
 
 func (pr *pageRequest) cachedImportedAlbums(ctx context.Context) (map[string][]string, error) {
