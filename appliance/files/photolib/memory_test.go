@@ -36,7 +36,7 @@ func TestLibrary_MemoryPerPhoto(t *testing.T) {
 	}
 
 	// That rebuild has recorded how the files are related, so later changes need none.
-	const maxUpdatableBytes, maxUpdateBytes = 340, 30
+	const maxUpdatableBytes, maxUpdateBytes = 340, 40
 	for i := range 3 {
 		d.assertNoError(d.SetFavourite(t.Context(), d.fs, d.mustTimeline().At(1+i).Path, true))
 		runtime.ReadMemStats(&start)

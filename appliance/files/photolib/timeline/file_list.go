@@ -69,24 +69,45 @@ func (l *fileList) replace(names map[string]bool, added []mediaFile) fileList {
 	return fileList{followed: sortedslice.Replace(files, removed, copies, byName)}
 }
 
-// fileMatcher finds the files of an earlier list that have the same names as those of a later list.
-type fileMatcher struct {
-	earlier *fileList
-	next    int32
+// sharedRun says that length files have the same addresses in two lists, from the given indexes on.
+type sharedRun struct{ start, earlierStart, length int32 }
+
+// sharedRuns iterates over the files that l shares with an earlier list. The last run is an empty one at
+// the end of both lists, so that all other files lie before a run.
+func (l *fileList) sharedRuns(earlier *fileList) iter.Seq[sharedRun] {
+	return func(yield func(sharedRun) bool) {
+		for i, j := int32(0), int32(0); i < l.len() && j < earlier.len(); {
+			switch n := l.countShared(i, earlier, j); {
+			case n > 0:
+				if !yield(sharedRun{i, j, n}) {
+					return
+				}
+				i += n
+				j += n
+			case l.at(i).name < earlier.at(j).name:
+				i++
+			default:
+				j++
+			}
+		}
+		yield(sharedRun{l.len(), earlier.len(), 0})
+	}
 }
 
-// match returns the index of the earlier file with the name of x, or noFile. The caller must ask for
-// the files in the order of their names.
-func (m *fileMatcher) match(x *mediaFile) int32 {
-	for count := m.earlier.len(); m.next < count; {
-		old := m.earlier.at(m.next)
-		if old != x && old.name > x.name {
-			break
-		}
-		m.next++
-		if old == x || old.name == x.name {
-			return m.next - 1
-		}
+// countShared returns for how many files the addresses from l.at(i) and from other.at(j) on are equal.
+func (l *fileList) countShared(i int32, other *fileList, j int32) (n int32) {
+	limit := min(l.len()-i, other.len()-j)
+	if l.listed != nil && other.listed != nil && l.at(i) == other.at(j) { // the same listing
+		return limit
 	}
-	return noFile
+	if l.listed == nil && other.listed == nil { // the usual case of a large folder, made fast
+		for a, b := l.followed[i:], other.followed[j:]; n < limit && a[n] == b[n]; {
+			n++
+		}
+		return n
+	}
+	for n < limit && l.at(i+n) == other.at(j+n) {
+		n++
+	}
+	return n
 }

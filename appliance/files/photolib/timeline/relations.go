@@ -24,7 +24,11 @@ func newRelationKey[T comparable](value T) relationKey {
 	if value == zero {
 		return 0
 	}
-	return relationKey(maphash.Comparable(relationSeed, value)) | 1<<31
+	key := relationKey(maphash.Comparable(relationSeed, value))
+	if uint16(key) == 0 { // in the bitmap of a keySet, it would look like the zero key that most files have
+		key++
+	}
+	return key
 }
 
 // nameKeys returns keys of which two files share one if [folderNode.findCandidates] can relate them.
@@ -49,7 +53,7 @@ func stemKey(stem string) relationKey {
 	for strings.HasSuffix(stem, ")") && strings.Contains(stem, "(") {
 		stem = stem[:strings.LastIndexByte(stem, '(')]
 	}
-	return newRelationKey(stem) | 1<<30 // even an empty stem has a key
+	return max(newRelationKey(stem), 1) // even an empty stem has a key
 }
 
 // fileFacts is what an index remembers about a file, in order to find related files later.
@@ -86,7 +90,7 @@ func (g *gridItem) clockFacts() clockFacts {
 	}
 	facts := clockFacts{day: uint16(g.takenUnix / daySeconds), isConverted: g.isUTC || g.isDJIVideo()}
 	if g.hasOwnLocalTime() {
-		facts.evidence = newRelationKey(evidence{g.takenUnix, g.details, g.utcOffset, g.isDJIVideo()}) | 1
+		facts.evidence = max(newRelationKey(evidence{g.takenUnix, g.details, g.utcOffset, g.isDJIVideo()}), 1)
 		facts.hasPosition = g.details.Position != thumbstore.Position{}
 	}
 	return facts
@@ -107,9 +111,10 @@ func (s *keySet[Key]) add(key Key) {
 	s.bits[uint16(key)/64] |= 1 << (uint16(key) % 64)
 }
 
-func (s *keySet[Key]) has(key Key) bool {
-	return s.bits[uint16(key)/64]&(1<<(uint16(key)%64)) != 0 && s.keys[key]
-}
+func (s *keySet[Key]) has(key Key) bool { return s.bit(key) != 0 && s.keys[key] }
+
+// bit returns 0 if the key is certainly absent, and otherwise 1.
+func (s *keySet[Key]) bit(key Key) uint64 { return s.bits[uint16(key)/64] >> (uint16(key) % 64) & 1 }
 
 // daySet holds the days within clockReachDays of some days.
 type daySet struct {

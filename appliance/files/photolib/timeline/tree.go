@@ -262,15 +262,18 @@ func (t *Tree) NewFilesWithoutMetadata(earlier *Tree, metadata MetadataSource) (
 		if f == old {
 			return
 		}
-		matcher := fileMatcher{earlier: &cmp.Or(old, &folderNode{}).files}
-		for i := range f.files.len() {
-			x := f.files.at(i)
-			if j := matcher.match(x); j != noFile && (old.files.at(j) == x || old.files.at(j).key == x.key) {
-				continue
+		before, i := &cmp.Or(old, &folderNode{}).files, int32(0)
+		for run := range f.files.sharedRuns(before) {
+			for ; i < run.start; i++ {
+				x := f.files.at(i)
+				if j, ok := before.find(x.name); ok && before.at(j).key == x.key {
+					continue
+				}
+				if _, known := metadata.Get(x.key); !known {
+					files = append(files, f.fileAt(i))
+				}
 			}
-			if _, known := metadata.Get(x.key); !known {
-				files = append(files, f.fileAt(i))
-			}
+			i += run.length
 		}
 		for _, sub := range f.subfolders {
 			visit(sub, old.subfolder(sub.path))

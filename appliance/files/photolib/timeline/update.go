@@ -122,25 +122,53 @@ func (u *indexUpdate) compareTrees(changedKeys *keySet[thumbstore.Key]) {
 // count as changed. Keeping their items would keep both listings in memory.
 func (u *indexUpdate) compareFolders(f, was *folderNode, changedKeys *keySet[thumbstore.Key]) {
 	first, oldFirst := u.next.positions.firstFileIndex[f], u.old.positions.firstFileIndex[was]
-	matcher, hasChangedKeys := fileMatcher{earlier: &was.files}, len(changedKeys.keys) > 0
-	unmatched := int32(0) // the first file of was that is neither kept nor replaced yet
-	for i := range f.files.len() {
-		x := f.files.at(i)
-		j := matcher.match(x)
-		isSame := j != noFile && x == was.files.at(j) && u.next.included[first+i] == u.old.included[oldFirst+j]
-		if !isSame || (hasChangedKeys && changedKeys.has(x.key)) {
-			u.oldIndex[first+i] = noFile
-			u.changed = append(u.changed, first+i)
-			continue
+	var i, j int32 // the first files of f and was that have not been compared
+	for run := range f.files.sharedRuns(&was.files) {
+		for ; i < run.start; i++ {
+			u.noteChanged(first + i)
 		}
-		for ; unmatched < j; unmatched++ {
-			u.replaced = append(u.replaced, u.old.indexAt(oldFirst+unmatched))
+		for ; j < run.earlierStart; j++ {
+			u.replaced = append(u.replaced, u.old.indexAt(oldFirst+j))
 		}
-		unmatched++
-		u.oldIndex[first+i] = u.old.indexAt(oldFirst + j)
+		u.keepFiles(first+i, oldFirst+j, run.length)
+		for k := i; k < i+run.length && len(changedKeys.keys) > 0; k++ {
+			if changedKeys.has(f.files.at(k).key) {
+				u.noteChangedInPlace(first + k)
+			}
+		}
+		i += run.length
+		j += run.length
 	}
-	for ; unmatched < was.files.len(); unmatched++ {
-		u.replaced = append(u.replaced, u.old.indexAt(oldFirst+unmatched))
+}
+
+// keepFiles records that count files have moved from one position to another. Those that have entered or
+// left the set of the index count as changed.
+func (u *indexUpdate) keepFiles(first, oldFirst, count int32) {
+	oldIndex, wasIncluded := u.oldIndex[first:][:count], u.old.included[oldFirst:][:count]
+	if u.old.indexByPosition != nil {
+		copy(oldIndex, u.old.indexByPosition[oldFirst:])
+	} else {
+		for k := range count {
+			oldIndex[k] = oldFirst + k
+		}
+	}
+	for k, isIncluded := range u.next.included[first:][:count] {
+		if isIncluded != wasIncluded[k] {
+			u.noteChangedInPlace(first + int32(k))
+		}
+	}
+}
+
+func (u *indexUpdate) noteChanged(file int32) {
+	u.oldIndex[file] = noFile
+	u.changed = append(u.changed, file)
+}
+
+// noteChangedInPlace is like noteChanged for a file that keepFiles has found in the old index.
+func (u *indexUpdate) noteChangedInPlace(file int32) {
+	if n := u.oldIndex[file]; n != noFile {
+		u.replaced = append(u.replaced, n)
+		u.noteChanged(file)
 	}
 }
 
@@ -296,12 +324,11 @@ func (s *selection) addKeys(facts fileFacts) {
 
 // isRelated reports whether a file shares a key with one of the files in s.
 func (s *selection) isRelated(facts *fileFacts) bool {
-	for _, key := range &facts.keys {
-		if key != 0 && s.keys.has(key) {
-			return true
-		}
+	k := &facts.keys
+	if s.keys.bit(k[0])|s.keys.bit(k[1])|s.keys.bit(k[2])|s.keys.bit(k[3])|s.keys.bit(k[4]) == 0 {
+		return false
 	}
-	return false
+	return slices.ContainsFunc(k[:], s.keys.has)
 }
 
 func (s *selection) isTooLarge() bool { return len(s.files) > maxSelectedFiles }

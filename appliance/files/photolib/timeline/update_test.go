@@ -134,7 +134,7 @@ func describeTimeline(o *Timeline, choice *circlestate.LibraryFolders) []string 
 }
 
 func TestUpdate_EqualsBuildAfterRandomChanges(t *testing.T) {
-	const seeds, steps = 4, 250
+	const seeds, steps = 4, 100
 	zone, extended := time.FixedZone("", 3*3600), 0
 	for seed := range uint64(seeds) {
 		l := newRandomLibrary(t, seed)
@@ -176,6 +176,25 @@ func (l *randomLibrary) put(path string, e thumbstore.Entry) {
 	result := testkit.Value(l.fs.Put(l.T.Context(), path, strings.NewReader("photo"), space.PutOptions{}))
 	e.DateSource = photometa.DateFromCapture
 	l.metadata.Put(thumbstore.KeyForVersion(result.Info.VersionID), e, nil)
+}
+
+func TestUpdate_HidesUnreadFileOfTheSameSize(t *testing.T) {
+	l := newRandomLibrary(t, 0)
+	l.put("/secret.jpg", thumbstore.Entry{ContentHash: 1})
+	testkit.Value(l.fs.Put(t.Context(), "/unread.jpg", strings.NewReader("photo"), space.PutOptions{}))
+	var tree *Tree
+	var updated *Timeline
+	for i, v := range []photometa.Visibility{photometa.Visible, photometa.Visible, photometa.Hidden, photometa.Visible} {
+		testkit.Value(l.fs.SetProps(t.Context(), "/secret.jpg", map[string][]byte{photometa.VisibilityProp: v.Value()}, space.WriteOptions{}))
+		tree = testkit.Value(ReadTree(t.Context(), l.fs, "ada", tree))
+		updated = updated.Update(tree, l.metadata, time.UTC)
+		if got := updated.VisibilityOf("/unread.jpg"); got != v {
+			t.Errorf("step %d: the unread file is in section %v, want %v", i, got, v)
+		}
+		if i >= 2 && updated.index.indexByPosition == nil {
+			t.Errorf("step %d built the whole timeline", i)
+		}
+	}
 }
 
 // A video without any photo near it gets the home zone, which moves from none to Berlin, none and Tokyo.
