@@ -23,6 +23,9 @@ func (v fileVersion) awaitsThumbnailCheck() bool {
 // box or on another. It takes new metadata from other boxes if possible, and otherwise from the
 // files.
 func (l *Library) backfill(ctx context.Context, c *spaceState, fs *space.FS, tree *timeline.Tree, r *syncPass) error {
+	if len(c.thumbStore().KeysWhere(func(_ thumbstore.Key, e thumbstore.Entry) bool { return needsBackfill(e) })) == 0 {
+		return nil // much faster than looking up each file
+	}
 	wanted := func(yield func(timeline.File) bool) {
 		for f := range tree.Files() {
 			if e, known := c.thumbStore().Get(f.Key); known && needsBackfill(e) && !yield(f) {

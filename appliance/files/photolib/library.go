@@ -144,7 +144,8 @@ type spaceState struct {
 	hasReplica bool                     // whether this box stores the space; if not, thumbStore is in memory and holds only metadata
 	thumbStore func() *thumbstore.Store // opens the store on the first call
 
-	backupIndex backupIndex
+	backupIndex  backupIndex
+	staleEntries staleEntries // guarded by Library.scanSem
 
 	cameraMu    sync.Mutex // guards cameraNames
 	cameraNames map[thumbstore.CameraID]string

@@ -214,13 +214,10 @@ func forEachBatch(files func(func(timeline.File) bool), n int, fn func([]timelin
 // The channel changed is closed once the space differs from tree. In that case nothing is erased
 // and retained is 1.
 func (l *Library) sweepThumbnails(ctx context.Context, c *spaceState, fs *space.FS, tree *timeline.Tree, changed <-chan struct{}) (retained int, err error) {
-	keys := tree.Keys()
-	inTree := func(key thumbstore.Key) bool {
-		_, ok := slices.BinarySearch(keys, key)
-		return ok
-	}
+	stale := c.staleEntries.update(tree, c.thumbStore())
+	inTree := func(key thumbstore.Key) bool { return !stale[key] }
 	var trashed trashIndex
-	if c.thumbStore().HasStaleEntries(inTree) {
+	if len(stale) > 0 {
 		if trashed, err = loadTrashIndex(ctx, fs); err != nil {
 			return 0, err
 		}

@@ -163,15 +163,15 @@ func (s *Store) finishCompaction(next *storeFiles, moved map[Key]fileExtent) err
 	return nil
 }
 
-// HasStaleEntries reports whether the store has an entry for a file version for which exists
-// returns false.
-func (s *Store) HasStaleEntries(exists func(Key) bool) bool {
+// KeysWhere returns the keys of the entries for which matches returns true. matches must not use the
+// store.
+func (s *Store) KeysWhere(matches func(Key, Entry) bool) (keys []Key) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	for key := range s.entries.all() {
-		if !exists(key) {
-			return true
+	for key, e := range s.entries.all() {
+		if matches(key, e) {
+			keys = append(keys, key)
 		}
 	}
-	return false
+	return keys
 }

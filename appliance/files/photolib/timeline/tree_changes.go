@@ -1,10 +1,14 @@
 package timeline
 
 import (
+	"cmp"
 	"context"
+	"maps"
+	"slices"
 	"strings"
 
 	"redhen/appliance/files/audience"
+	"redhen/appliance/files/photolib/thumbstore"
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
 )
@@ -42,4 +46,39 @@ func hasNoMediaName(names map[string]bool) bool {
 		}
 	}
 	return false
+}
+
+// MissingKeys returns those keys of the files of an earlier tree, and of others, that no file of t has.
+func (t *Tree) MissingKeys(earlier *Tree, others []thumbstore.Key) []thumbstore.Key {
+	missing := &keySet[thumbstore.Key]{}
+	for _, key := range others {
+		missing.add(key)
+	}
+	earlier.root.visitUnsharedFiles(t.root, func(f *folderNode, i int32) { missing.add(f.files.at(i).key) })
+	for f := range t.photoFolders() {
+		for i := int32(0); i < f.files.len() && len(missing.keys) > 0; i++ {
+			if key := f.files.at(i).key; missing.has(key) {
+				delete(missing.keys, key)
+			}
+		}
+	}
+	return slices.Collect(maps.Keys(missing.keys))
+}
+
+// visitUnsharedFiles calls visit for the files in and below f that it does not share with another state
+// of the folder, which may be nil. Those include all files in which the states differ.
+func (f *folderNode) visitUnsharedFiles(other *folderNode, visit func(f *folderNode, i int32)) {
+	if f == other {
+		return
+	}
+	i := int32(0)
+	for run := range f.files.sharedRuns(&cmp.Or(other, &folderNode{}).files) {
+		for ; i < run.start; i++ {
+			visit(f, i)
+		}
+		i += run.length
+	}
+	for _, sub := range f.subfolders {
+		sub.visitUnsharedFiles(other.subfolder(sub.path), visit)
+	}
 }
