@@ -95,7 +95,8 @@ type Pages struct {
 	zipServer     zipstream.Server
 	folderSizes   *folderSizeCache
 	fileTables    fileTables
-	recentCache   *recent.Cache[listing]
+	ownRecent     *recent.Cache[listing]
+	recentCache   *recent.Cache[listing] // of shared folders
 	ownGrants     *recent.Cache[*audience.Grants]
 	copyIndexes   *recent.Cache[album.CopyIndex]
 	storageScans  *recent.Cache[storageScan]
@@ -125,6 +126,7 @@ func New(cfg Config) *Pages {
 		listingCache:  &listingCache{now: cfg.MonotonicNow, listings: lru.New[listingKey, cachedListing](maxCachedEntries)},
 		folderSizes:   &folderSizeCache{now: cfg.MonotonicNow, sizes: lru.New[folderKey, folderSize](maxCachedFolderSizes)},
 		fileTables:    newFileTables(),
+		ownRecent:     recent.NewCache[listing](cfg.MonotonicNow, time.Minute, 0),
 		recentCache:   recent.NewCache[listing](cfg.MonotonicNow, time.Minute, 20),
 		copyIndexes:   recent.NewCache[album.CopyIndex](cfg.MonotonicNow, time.Minute, 0),
 		ownGrants:     recent.NewCache[*audience.Grants](cfg.MonotonicNow, ownGrantsMaxAge, 20),
@@ -205,6 +207,7 @@ func (p *Pages) wrapHandler(fn func(*pageRequest) error) page.Handler {
 // clearCaches makes the next pages show a change that the user has just made.
 func (r *pageRequest) clearCaches() {
 	r.listingCache.invalidate()
+	r.ownRecent.InvalidateUser(r.UserSession.Account)
 	r.recentCache.InvalidateUser(r.UserSession.Account)
 }
 

@@ -94,7 +94,7 @@ func (p pathRequest) handleStar(on bool) error {
 func (p pathRequest) listRecent() (listing, error) {
 	ctx, cancel := context.WithTimeout(p.R.Context(), recentWait)
 	defer cancel()
-	found, err := p.recentCache.GetOrLoad(ctx, p.fs, p.loadOwnRecent)
+	found, err := p.ownRecent.GetOrLoad(ctx, p.fs, p.loadOwnRecent)
 	if err != nil && ctx.Err() != nil {
 		return listing{warning: p.Translate("files.view.recent.slow")}, nil
 	}
