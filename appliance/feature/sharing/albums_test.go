@@ -116,7 +116,7 @@ func TestAlbum_MemberActionsAndPermissions(t *testing.T) {
 		bert.Get(photo).WantHTML("From The person ada")
 		checkOwnershipErrorText(t, bert, name)
 		out := bert.PostForm("/photos/several?space="+name, "what", "remove", "pick", "/a.jpg", "pick", "/b.jpg", "back", grid)
-		out.WantHTML("Photo removed.", "You can’t remove “a.jpg”", "1 photo")
+		out.WantHTML("Photo removed from the album.", "You can’t remove “a.jpg”", "1 photo")
 		bert.MustHaveFile("bert", "/b.jpg", testPhoto(2))
 		bert.PostForm("/photos/several?space="+name, "what", "undo", "node", formFieldValue(out.Body, "node"), "count", "1", "back", grid).WantHTML("2 photos")
 		bert.PostForm("/albums/keep?photos&space="+name, "pick", "/a.jpg").WantHTML("@album.kept")
