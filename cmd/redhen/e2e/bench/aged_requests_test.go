@@ -30,16 +30,12 @@ type preparedRequest func(*agedHousehold, *testing.T) func() string
 // agedRequests lists the requests in the order of their measurement. Those whose changes add rows to
 // other responses come last.
 var agedRequests = []agedRequest{
-	{name: "home", prepare: annaGets("/"), showsUpload: true},
-	{name: "photos", prepare: annaGets("/photos"), showsUpload: true},
 	{name: "albums", prepare: annaGets("/albums"), want: "Trip 19", showsAll: true},
 	{name: "favourites", prepare: annaGets("/photos/favourites"), want: photoName(0)},
 	{name: "shared", prepare: annaGets("/shared"), want: "Folder-1"},
 	{name: "files", prepare: annaGets("/files/anna"), want: "Camera"},
 	{name: "camera_folder", prepare: annaGets("/files/anna/Camera"), want: "IMG_"},
-	{name: "recent", prepare: annaGets("/files/anna?view=recent"), showsUpload: true},
 	{name: "search", prepare: annaGets("/files/anna?q=invoice"), want: "invoice-1.txt"},
-	{name: "storage", prepare: annaGets("/storage"), want: `<ul class="usage">`},
 	{name: "calendar", prepare: annaGets("/calendar"), want: "Event "},
 	{name: "contacts", prepare: annaGets("/contacts")},
 	{name: "trash", prepare: annaGets("/removed")},
@@ -59,6 +55,10 @@ var agedRequests = []agedRequest{
 	{name: "calendar_tag", prepare: phoneAsks(calendarClient.tagRequest), want: "sync-token"},
 	{name: "calendar_sync", prepare: phoneAsks(calendarClient.syncRequest), want: "sync-token"},
 	{name: "calendar_month", prepare: phoneAsks(calendarClient.monthRequest), want: "SUMMARY:Event"},
+	{name: "home", prepare: annaGets("/"), showsUpload: true},
+	{name: "photos", prepare: annaGets("/photos"), showsUpload: true},
+	{name: "recent", prepare: annaGets("/files/anna?view=recent"), showsUpload: true},
+	{name: "storage", prepare: annaGets("/storage"), want: `<ul class="usage">`},
 	{name: "calendar_sync_after_edit", change: (*agedHousehold).editEvent, prepare: phoneAsks(calendarClient.syncRequest), want: ".ics"},
 	{name: "calendar_after_edit", change: (*agedHousehold).editEvent, prepare: annaGets("/calendar"), want: "Event "},
 	{name: "photos_after_favourite", change: (*agedHousehold).markFavourite, prepare: annaGets("/photos"), want: "IMG_"},

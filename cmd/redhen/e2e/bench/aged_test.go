@@ -33,7 +33,8 @@ func TestAged_CostAfterOneChange(t *testing.T) {
 	t.Setenv("GOGC", "") // the box chooses its own
 	young := startHousehold(t, 1)
 	aged := startHousehold(t, agedYears)
-	aged.process().waitUntilIdle(t)
+	young.loadEverything(t)
+	aged.loadEverything(t)
 	printMemory := watchBothMemories(t, young, aged)
 
 	agedCosts := map[string]time.Duration{}
@@ -54,6 +55,15 @@ func TestAged_CostAfterOneChange(t *testing.T) {
 		printMemory("aged_memory_during_backups")
 	})
 	t.Run("calendar_beside_radicale", func(t *testing.T) { compareWithRadicale(t, agedCosts) })
+}
+
+// loadEverything sends each request once, and waits for the work that follows a start. A box postpones
+// the next update of a view whose first load was slow.
+func (h *agedHousehold) loadEverything(t *testing.T) {
+	for _, r := range agedRequests {
+		r.prepare(h, t)()
+	}
+	h.process().waitUntilIdle(t)
 }
 
 // requestCost is the result of one run of a request.
