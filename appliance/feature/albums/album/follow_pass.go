@@ -99,7 +99,9 @@ func (p *followPass) followAlbum(ctx context.Context, sp circlestate.Space, inde
 	a := followedAlbum{sp, space.New(p.Albums.fullViewConfig(sp, p.owner))}
 	changed := a.fs.Changed()
 	p.albumChanges = append(p.albumChanges, changed)
-	if changed != index.rootChanged || index.lastRoot == (catalog.Digest{}) { // a closed channel is replaced
+	// A closed channel is replaced. A partitioned replica also shows the unapplied end of its log, and
+	// closes no channel when it begins to do so.
+	if changed != index.rootChanged || index.lastRoot == (catalog.Digest{}) || p.Replica(sp.ID).Partitioned() {
 		index.rootChanged = changed
 		index.lastRoot = p.Albums.localRootDigest(sp.ID)
 	}
