@@ -102,6 +102,9 @@ func (f *tableFolder) update(ctx context.Context, fs *space.FS, dir space.Info) 
 		if err := sub.update(ctx, fs, info); err != nil && !isConcurrentChange(err) {
 			return err
 		}
+		if sub.cursor == (space.Cursor{}) { // it is incomplete, and may return without a change to the digest of f
+			cursor = space.Cursor{}
+		}
 	}
 	f.cursor = cursor
 	return nil
