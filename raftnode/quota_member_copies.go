@@ -15,10 +15,14 @@ import (
 // member's limit, at a box that has replicas of both spaces and so can compare the contents.
 
 // albumAndOwnReplicas returns this box's replicas of an album and of a member's own space. It returns
-// false if one is missing, or if this space is no album.
+// false if one is missing, or if this space is no album. It also returns false for this box's keeper,
+// whose originals [Space.memberQuota] does not count.
 func (s *Space) albumAndOwnReplicas(member ident.AccountID) (album, own *replica, ok bool) {
 	var ownID ident.ShardID
 	circlestate.Inspect(s.core.circleReader, func(v circlestate.View) {
+		if box, _ := v.Roster().Box(s.core.cfg.Box); box.KeeperID == member {
+			return
+		}
 		account, _ := v.Account(member)
 		if sp, exists := v.Space(s.id); exists && v.IsAlbum(sp) {
 			ownID = account.PersonalSpace

@@ -148,6 +148,24 @@ func TestAlbumUpload_CountsOnceAgainstAMembersLimit(t *testing.T) {
 	})
 }
 
+// A keeper's own files have no limit at their own box, so the copy must count there.
+func TestAlbumUpload_CountsAtTheUploadersOwnBox(t *testing.T) {
+	runWithSheet(t, func(e *sheetEnv) {
+		const size = 200_000
+		ada := ident.AccountID(e.id("ada"))
+		a := e.newAlbum("bert", "Trip", nil, e.member("ada", circlestate.PermissionAdd))
+		must(e.t, e.Circle().UpdateBoxSettings(e.t.Context(), ada, func(s *circlestate.BoxSettings) {
+			s.AccountQuotas = map[ident.AccountID]int64{ada: 10 * size}
+		}))
+		e.WaitSettled()
+		e.ada.Upload("/albums/"+a.SpaceName+"/add", "files", "1.mp4", string(bytes.Repeat([]byte("1"), size)))
+		time.Sleep(time.Minute)
+		if got := e.RaftNode().UserQuotas()[ada]; got.BytesAsMember != size {
+			e.t.Errorf("Ada's quota is %+v, want %d bytes as a member", got, size)
+		}
+	})
+}
+
 func TestAlbum_FormerMemberCannotTakeAPhotoWhoseFirstVersionIsGone(t *testing.T) {
 	runWithSheet(t, func(e *sheetEnv) {
 		ctx, ada := e.t.Context(), ident.AccountID(e.id("ada"))
