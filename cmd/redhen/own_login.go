@@ -31,8 +31,9 @@ func (a *app) withOwnLogin(cmd *cobra.Command, isOmitted omitsFirstArg) *cobra.C
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		isLoggedIn := a.remote != nil && a.remote.Login != ""
 		hasTooFew := checkArgs(cmd, args) != nil
+		beginsWithLogin := isLoggedIn && len(args) > 0 && strings.EqualFold(args[0], a.remote.Login)
 		switch {
-		case !isLoggedIn && hasTooFew:
+		case hasTooFew && (!isLoggedIn || beginsWithLogin): // a later argument is missing
 			return &usageError{fmt.Errorf("usage: %s", cmd.UseLine())}
 		case !isLoggedIn:
 			return run(cmd, args)

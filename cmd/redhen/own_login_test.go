@@ -48,10 +48,18 @@ func TestOwnLogin_IsTheDefaultPerson(t *testing.T) {
 			t.Errorf("redhen %s: exit code %d after\n%s\nwant %d after\n%s", short, code, got, wantCode, want)
 		}
 	}
-	for _, line := range []string{"account delete --yes", "account reset-link", "export out --state elsewhere"} {
+	for _, line := range []string{"account delete --yes", "account reset-link", "export out --state elsewhere", "export anna", "account app-password add anna"} {
 		if code, got := runLine(line); code != 2 || got != "" {
 			t.Errorf("redhen %s: exit code %d after %q", line, code, got)
 		}
+	}
+}
+
+func TestOwnLogin_ScriptThatNamesAMissingAlbumDoesNotRewindOwnFiles(t *testing.T) {
+	box := startLoginBox(t)
+	box.logIn()
+	if code, sent := box.recordRequests()("rewind 2025-12-28 14:02 --yes"); code == 0 || strings.Contains(sent, "/v1/spaces/anna/") {
+		t.Errorf("exit code %d after\n%s", code, sent)
 	}
 }
 

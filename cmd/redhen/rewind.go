@@ -56,6 +56,12 @@ func (c *rewindCommand) isOnlyTime(cmd *cobra.Command, args []string) bool {
 	if _, err := rewind.ParseTime(strings.Join(args, " "), time.Now()); err != nil {
 		return false
 	}
+	if c.assumeYes && len(args) > 1 {
+		// A script may name an album that no longer exists, and nobody would see the preview.
+		if _, err := rewind.ParseTime(strings.Join(args[1:], " "), time.Now()); err == nil {
+			return false
+		}
+	}
 	all, err := fileapi.ListSpaces.Get(cmd.Context(), c.apiClient())
 	if err != nil {
 		return false // selectSpace reports a lasting error
@@ -96,6 +102,9 @@ func (c *rewindCommand) run(ctx context.Context, space string, timeWords []strin
 	}
 	if c.isDryRun || !preview.HasChanges {
 		return c.printResult(preview, func(w io.Writer) { printRewindPreview(w, preview) })
+	}
+	if !c.jsonOutput && !c.assumeYes {
+		fmt.Fprintf(sanitizingWriter{c.stderr}, "This rewinds the space %q.\n", space)
 	}
 	if !c.jsonOutput {
 		printRewindPreview(sanitizingWriter{c.stderr}, preview)
