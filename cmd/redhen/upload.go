@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"redhen/appliance/feature/files/fileapi"
+	"redhen/appliance/files/audience"
 	"redhen/appliance/frontend/api"
 )
 
@@ -127,7 +128,15 @@ func (u *uploader) sendFolder(ctx context.Context, source uploadSource, parent s
 	for _, e := range entries {
 		// filepath.Join would drop a ".." that follows a symbolic link in an argument.
 		child := strings.TrimSuffix(source.path, string(filepath.Separator)) + string(filepath.Separator) + e.Name()
-		sources = append(sources, uploadSource{child, e.Name(), e.Type()})
+		entry := uploadSource{child, e.Name(), e.Type()}
+		if !entry.kind.IsRegular() || !strings.EqualFold(entry.name, audience.NoMediaName) {
+			sources = append(sources, entry)
+			continue
+		}
+		// A partner would see the photos that arrive before this file.
+		if err := u.sendFile(ctx, entry, folder.Path); err != nil {
+			return err
+		}
 	}
 	return u.sendAll(ctx, sources, folder.Path)
 }
