@@ -245,7 +245,8 @@ func (s *visibilityStory) deleteInPhotos(it *modelItem) {
 	s.checkWarning(it, warning, s.readersOf(it))
 	it.deletedBy = it.owner
 	isFiled := !strings.HasPrefix(file, "/Photos/") && !strings.HasPrefix(file, "/Album uploads")
-	if namesFile := strings.Contains(warning, it.name); namesFile != isFiled {
+	withoutOwnLink := strings.ReplaceAll(warning, "the link to “"+it.name+"”", "")
+	if namesFile := strings.Contains(withoutOwnLink, it.name); namesFile != isFiled {
 		s.t.Errorf("%s is filed: %t; but the warning is %q", it, isFiled, warning)
 	}
 	if isFiled && !strings.Contains(warning, path.Dir(file)[1:]) {
