@@ -30,7 +30,8 @@ func (a *app) exportCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "export SPACE DIR", Short: "Copy files, an album, a website or a bucket to a plain folder", Args: cobra.ExactArgs(2),
 		Long: "Export a person's files, an album, a website, a bucket or a service's data to DIR, which must be\n" +
-			"new or empty. SPACE is a username, or the name or title of one of the others.",
+			"new or empty. SPACE is a username, or the name or title of one of the others.\n" +
+			"Without SPACE, DIR must begin with ./ or /.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var newDirs []string // the folders that the export creates, innermost first
 			for dir := filepath.Clean(args[1]); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
@@ -80,7 +81,16 @@ func (a *app) exportCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "export everything of the person whose username is SPACE")
-	return a.withOwnLogin(cmd, nil)
+	return a.withOwnLogin(cmd, isOnlyPath)
+}
+
+// isOnlyPath reports whether args is one argument that is written as a path. A bare word could be the
+// name of an album or a person, after which the user forgot the folder.
+func isOnlyPath(_ *cobra.Command, args []string) bool {
+	if len(args) != 1 {
+		return false
+	}
+	return filepath.IsAbs(args[0]) || args[0] == "." || strings.HasPrefix(args[0], "./") || strings.HasPrefix(args[0], "../")
 }
 
 // exportFinishers add files to the export of one kind of space. Each returns a sentence about what

@@ -29,20 +29,30 @@ func (a *app) withOwnLogin(cmd *cobra.Command, isOmitted omitsFirstArg) *cobra.C
 		return checkArgs(cmd, slices.Concat([]string{"LOGIN"}, args))
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		isLoggedIn := a.remote != nil && a.remote.Login != ""
-		hasTooFew := checkArgs(cmd, args) != nil
-		beginsWithLogin := isLoggedIn && len(args) > 0 && strings.EqualFold(args[0], a.remote.Login)
-		switch {
-		case hasTooFew && (!isLoggedIn || beginsWithLogin): // a later argument is missing
+		if a.needsOwnLogin(cmd, args, checkArgs(cmd, args) != nil, isOmitted) {
+			args = slices.Concat([]string{a.remote.Login}, args)
+		}
+		if checkArgs(cmd, args) != nil {
 			return &usageError{fmt.Errorf("usage: %s", cmd.UseLine())}
-		case !isLoggedIn:
-			return run(cmd, args)
-		case hasTooFew, isOmitted != nil && isOmitted(cmd, args):
-			return run(cmd, slices.Concat([]string{a.remote.Login}, args))
 		}
 		return run(cmd, args)
 	}
 	return cmd
+}
+
+// needsOwnLogin reports whether the user who is logged in is the missing first argument of cmd.
+func (a *app) needsOwnLogin(cmd *cobra.Command, args []string, hasTooFew bool, isOmitted omitsFirstArg) bool {
+	if a.remote == nil || a.remote.Login == "" {
+		return false
+	}
+	if len(args) == 0 {
+		return hasTooFew
+	}
+	if isOmitted != nil {
+		return isOmitted(cmd, args)
+	}
+	// If the arguments begin with the user's name, a later one is missing.
+	return hasTooFew && !strings.EqualFold(args[0], a.remote.Login)
 }
 
 // suggestLogin adds advice about "redhen login" to err, if err says that no box runs on this machine

@@ -40,7 +40,7 @@ func TestOwnLogin_IsTheDefaultPerson(t *testing.T) {
 		"account password NAME", "account password-only-at-home NAME", "account password-only-at-home NAME on",
 		"account app-password add NAME phone", "account app-password list NAME", "account app-password remove NAME 7",
 		"backup fetch NAME /Taxes", "backup files NAME", "backup files NAME /Taxes", "backup recover NAME", "backup give-up NAME --yes",
-		"circle dismiss NAME", "export NAME out", "export NAME out --all", "rewind NAME", "rewind NAME 2h", "rewind NAME yesterday 14:00",
+		"circle dismiss NAME", "export NAME ./out", "export NAME ./out --all", "rewind NAME", "rewind NAME 2h", "rewind NAME yesterday 14:00",
 	} {
 		wantCode, want := runLine(strings.Replace(line, "NAME", "anna", 1))
 		short := strings.Replace(line, "NAME", "", 1)
@@ -48,7 +48,10 @@ func TestOwnLogin_IsTheDefaultPerson(t *testing.T) {
 			t.Errorf("redhen %s: exit code %d after\n%s\nwant %d after\n%s", short, code, got, wantCode, want)
 		}
 	}
-	for _, line := range []string{"account delete --yes", "account reset-link", "export out --state elsewhere", "export anna", "account app-password add anna"} {
+	for _, line := range []string{
+		"account delete --yes", "account reset-link", "account app-password add anna",
+		"export ./out --state elsewhere", "export anna", "export Holiday", "export ben --all", "export Spring/Summer",
+	} {
 		if code, got := runLine(line); code != 2 || got != "" {
 			t.Errorf("redhen %s: exit code %d after %q", line, code, got)
 		}
