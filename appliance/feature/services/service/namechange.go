@@ -55,7 +55,7 @@ func (s Service) DescribeNameChange(tr *i18n.Translator, n PublicNames) string {
 	case s.keepsIssuer() && s.Identity.IssuerHost == host:
 		keys = append(keys, "services.rename.keeps-issuer")
 	case s.dependsOnIssuer(n, host):
-		keys = append(keys, s.issuerEndKey())
+		keys = append(keys, s.issuerEndKeys()...)
 	}
 	if s.mentions(domainOf(host)) {
 		keys = append(keys, s.mentionedKey())
@@ -70,7 +70,7 @@ func (s Service) DescribeNameEnd(tr *i18n.Translator, n PublicNames, host string
 	domain := domainOf(host)
 	var keys []string
 	if s.dependsOnIssuer(n, host) {
-		keys = append(keys, s.issuerEndKey())
+		keys = append(keys, s.issuerEndKeys()...)
 	}
 	if remaining.holdsDomain(domain) { // only the port ends
 		return s.translateAll(tr, keys, host)
@@ -96,15 +96,15 @@ func (s Service) dependsOnIssuer(n PublicNames, host string) bool {
 	return s.Identity.IssuerHost == host || s.Issuer(n) == "https://"+host
 }
 
-// issuerEndKey returns the message for a program whose issuer changes.
-func (s Service) issuerEndKey() string {
+// issuerEndKeys returns the messages for a program whose issuer changes.
+func (s Service) issuerEndKeys() []string {
 	switch {
 	case !s.IsHosted():
-		return "services.rename.external"
+		return []string{"services.rename.external"}
 	case s.preset().Name() == "vaultwarden":
-		return "services.rename.new-issuer.vaultwarden"
+		return []string{"services.rename.new-issuer.vaultwarden", "services.rename.new-issuer.vaultwarden.steps"}
 	}
-	return "services.rename.new-issuer"
+	return []string{"services.rename.new-issuer"}
 }
 
 // nameWarnings tells the managers what is left to do after a change of the circle's name.
@@ -117,7 +117,7 @@ func (s Service) nameWarnings(tr *i18n.Translator, n PublicNames) (warnings []st
 			key = "services.renamed.kept"
 		}
 		add(key, recorded)
-		add(s.issuerEndKey(), recorded)
+		warnings = append(warnings, s.translateAll(tr, s.issuerEndKeys(), recorded))
 	}
 	if domain := domainOf(recorded); s.hasOtherIssuer(n) && domain != domainOf(n.currentHost()) && s.mentions(domain) {
 		add(s.mentionedKey(), domain)
