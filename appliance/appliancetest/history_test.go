@@ -36,7 +36,7 @@ func TestFingerprint_ChangesWhenHistoryMayBeLost(t *testing.T) {
 			elm.Destroy()
 			mill.Start()
 			time.Sleep(10 * time.Minute)
-			mill.LoggedInBrowser("anna").Get("/circle/takeover").WantText("Anything saved in the other houses " + since)
+			mill.LoggedInBrowser("anna").Get("/circle/takeover").WantText("anything saved in the other houses " + since)
 			must(t, mill.Circle().TakeOver(t.Context(), []string{"Oak Lane", "Elm Lane"}, "anna", appliancetest.PasswordFor("anna")))
 			if appliancetest.FetchDataFingerprint(t, mill) == before {
 				t.Error("the fingerprint is the same after the takeover")

@@ -41,9 +41,9 @@ type comparingPath struct {
 	isSlow        bool
 }
 
-// comparingPaths lists every comparingPath. "Free up space" is first, because other uploads affect it.
+// comparingPaths lists every comparingPath. "Delete from phone" is first, because other uploads affect it.
 var comparingPaths = []comparingPath{
-	{name: "free up space", needsOldBoxes: true, store: func(p *missingPhoto) {
+	{name: "delete from phone", needsOldBoxes: true, store: func(p *missingPhoto) {
 		p.phone = appliancetest.ConnectPhoneOnPage(p.t, p.browser())
 		p.phone.Send(http.MethodPut, p.path, p.data).WantStatus(http.StatusCreated)
 		p.phone.WantDate(p.browser(), "1995-07-09")

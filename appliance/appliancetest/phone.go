@@ -39,7 +39,7 @@ func (p Phone) SendAsIPhone(method, name string, body []byte, header ...string) 
 	return p.Box.NewBrowser().Do(method, path.Join("/remote.php/dav/files/robin", name), bytes.NewReader(body), header...)
 }
 
-// WantDate checks the date under "Free up space" on the phone's page. want is empty for none.
+// WantDate checks the date under "Delete from phone" on the phone's page. want is empty for none.
 func (p Phone) WantDate(b *Browser, want string) pagetest.Response {
 	p.T.Helper()
 	time.Sleep(3 * time.Second) // lets the other boxes receive the upload

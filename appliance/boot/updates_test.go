@@ -348,7 +348,7 @@ func TestUpdateAPI_PinPostponeAndInstallFromURL(t *testing.T) {
 // Faults of the SD card that the system detected while booting appear on the page of an unclaimed
 // box, and in the status of a box that is in a circle.
 func TestBootFaults_ShownOnPageAndInStatus(t *testing.T) {
-	const sentence = "This box had a file system error. Copies in other houses aren’t affected and will be used to restore any damaged data."
+	const sentence = "Have a new SD card ready, because this one had a file system error and may be worn out."
 	machine := boardtest.NewFS("pi4")
 	boardtest.SetFile(machine, layout.BootFaultsPath[1:], string(layout.EncodeFaults([]layout.BootFault{{Code: layout.FaultCardFileSystemErrors}})))
 	b := startBox(t, t.TempDir(), func(c *Config) { c.MachineFS = machine })

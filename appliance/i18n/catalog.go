@@ -52,7 +52,9 @@ func newCatalog(base fs.FS) *catalog {
 }
 
 func newTranslator(lang string, fallback *Translator) *Translator {
-	return &Translator{lang: lang, tag: language.Make(lang), fallback: fallback}
+	linking := &Translator{lang: lang, tag: language.Make(lang), fallback: fallback}
+	linking.linking = linking
+	return &Translator{lang: lang, tag: linking.tag, fallback: fallback, linking: linking}
 }
 
 func (c *catalog) add(name string, folder fs.FS) {

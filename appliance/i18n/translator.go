@@ -31,6 +31,7 @@ type Translator struct {
 	tag      language.Tag
 	loader   atomic.Pointer[func() map[string]string] // replaced when messages are added
 	fallback *Translator                              // supplies missing messages; may be nil
+	linking  *Translator                              // see WithLinks; points to itself in that translator
 }
 
 // English returns the English translator, which has every message.
@@ -43,7 +44,10 @@ func Languages() []*Translator { return slices.Clone(programCatalog.languages) }
 // messages returns this language's own messages by key. The caller must not modify them.
 func (tr *Translator) messages() map[string]string { return (*tr.loader.Load())() }
 
-func (tr *Translator) setLoader(load func() map[string]string) { tr.loader.Store(&load) }
+func (tr *Translator) setLoader(load func() map[string]string) {
+	tr.loader.Store(&load)
+	tr.linking.loader.Store(&load)
+}
 
 // Lang returns the language code.
 func (tr *Translator) Lang() string { return tr.orEnglish().lang }
@@ -98,7 +102,8 @@ func (tr *Translator) pluralSuffix(n int) string {
 // A pair named n selects the plural form: "key.one" for 1 and "key" for all other numbers. The
 // suffixes .zero, .two, .few and .many work the same way in languages that have those forms. The
 // placeholder {place} stands for the box and house values, formatted by [Translator.FormatBoxAndHouse].
-// A value that depends on the language can be a func(*Translator) string.
+// A value that depends on the language can be a func(*Translator) string. A reference to a page,
+// {link:NAME} or {path:NAME}, becomes [Translator.SettingsPath]; see also [Translator.WithLinks].
 func (tr *Translator) Translate(key string, pairs ...any) string {
 	args := make([]string, 0, 8)
 	count := noPluralCount
@@ -120,7 +125,7 @@ func (tr *Translator) Translate(key string, pairs ...any) string {
 		house, _ := lookupArg(args, "house")
 		args = append(args, "place", tr.FormatBoxAndHouse(box, house))
 	}
-	return expandPlaceholders(text, args)
+	return expandPlaceholders(tr.expandPageReferences(text), args)
 }
 
 func (tr *Translator) toString(value any) string {

@@ -17,7 +17,7 @@ import (
 )
 
 // dynamicKeyPrefixes lists the prefixes of the message keys that callers build at run time.
-var dynamicKeyPrefixes = []string{"devices.problem.", "program.state.", "program.history.before.", "program.container.", "backup.source.", "program.problem.", "program.preset.", "fault.", "audit.", "backup.state.", "backup.title.", "backup.error.", "backlog.", "connectivity.", "eventlog.", "domain.", "site-domain.is.", "count.", "number.", "weekday.", "month.", "refusal.invite.", "refusal.join.", "refusal.refused.", "refusal.drill-refused.", "problem.", "start.", "degraded.", "card.wrong.", "disk.wrong.", "disk.job.", "system.", "wifi.trouble.", "wifi.wrong.", "install.", "write-card.", "update.said.", "required.", "field.", "hint.", "code.", "pictures.", "merge.no.", "review.item.", "review.revoke.", "theft.own.", "credential.", "selftest.part.", "selftest.verdict.", "lock.state.", "lock.waits.", "lock.mode.", "lock.request."}
+var dynamicKeyPrefixes = []string{"settings-path.", "devices.problem.", "program.state.", "program.history.before.", "program.container.", "backup.source.", "program.problem.", "program.preset.", "fault.", "audit.", "backup.state.", "backup.title.", "backup.error.", "backlog.", "connectivity.", "eventlog.", "domain.", "site-domain.is.", "count.", "number.", "weekday.", "month.", "refusal.invite.", "refusal.join.", "refusal.refused.", "refusal.drill-refused.", "problem.", "start.", "degraded.", "card.wrong.", "disk.wrong.", "disk.job.", "system.", "wifi.trouble.", "wifi.wrong.", "install.", "write-card.", "update.said.", "required.", "field.", "hint.", "code.", "pictures.", "merge.no.", "review.item.", "review.revoke.", "theft.own.", "credential.", "selftest.part.", "selftest.verdict.", "lock.state.", "lock.waits.", "lock.mode.", "lock.request."}
 
 // TestMessages_MatchUsage checks that every key that the code requests has a message, and that
 // every message is used.
@@ -46,7 +46,7 @@ func TestMessages_MatchUsage(t *testing.T) {
 func scanMessageKeys(t *testing.T) (requested, mentioned map[string]bool) {
 	t.Helper()
 	requested, mentioned = map[string]bool{}, map[string]bool{}
-	requestPattern := regexp.MustCompile(`(?:[Ss]ay|[Tt]ranslate|result)\("([a-z][a-z.-]*[a-z])"|i18n\.(?:Refusal|Conflict)\([^,]+, "([a-z.-]+)"|AddError\("[a-z-]+", "([a-z.-]+)"|PlainError\(http\.[A-Za-z]+, "([a-z.]+)"|"(error\.[a-z.-]+)"|say "([a-z.-]+)"|(?:label|hint)=([a-z.-]+)`)
+	requestPattern := regexp.MustCompile(`(?:[Ss]ay|[Tt]ranslate|TranslateWithLinks|result)\("([a-z][a-z.-]*[a-z])"|i18n\.(?:Refusal|Conflict)\([^,]+, "([a-z.-]+)"|AddError\("[a-z-]+", "([a-z.-]+)"|PlainError\(http\.[A-Za-z]+, "([a-z.]+)"|"(error\.[a-z.-]+)"|say "([a-z.-]+)"|(?:label|hint)=([a-z.-]+)`)
 	quoted := regexp.MustCompile(`["=]([a-z0-9][a-z0-9.-]*)`)
 	err := filepath.WalkDir("..", func(path string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() || strings.HasSuffix(path, "_test.go") || filepath.Ext(path) != ".go" && filepath.Ext(path) != ".html" {
@@ -165,7 +165,7 @@ func TestPairingPictures_HaveUniqueNames(t *testing.T) {
 // of that message. Calls that pass their arguments as a slice with "..." are exempt.
 func TestSay_FillsAllPlaceholders(t *testing.T) {
 	placeholder, calls := regexp.MustCompile(`\{[a-z]+\}`), 0
-	translates := regexp.MustCompile(`\.Translate$`)
+	translates := regexp.MustCompile(`\.Translate(WithLinks)?$`)
 	check := func(path string, call *ast.CallExpr) {
 		var args []any
 		for i, arg := range call.Args {

@@ -33,7 +33,7 @@ func TestBackupRestore_WarnsOfSmallMemoryOnlyWhereItIsNeeded(t *testing.T) {
 			machineFS: fstest.MapFS{"proc/meminfo": {Data: []byte("MemTotal: " + c.memory + "\n")}},
 		}
 		testkit.Must(t, a.execute(t.Context(), a.rootCommand()))
-		for _, text := range []string{"of memory, and this box has", "Without --background"} {
+		for _, text := range []string{"Use a box with more memory", "Without --background"} {
 			if strings.Contains(output.String(), text) != c.wantWarning {
 				t.Errorf("with %s and %s, the command says:\n%s", c.memory, c.flag, &output)
 			}

@@ -34,7 +34,7 @@ func TestBoot_GarbageSettingsFiles(t *testing.T) {
 	}
 	m := startMachine(t, Config{Board: layout.AMD64, DiskImagePath: disk, Dir: t.TempDir(), DirectBoot: true})
 	waitForPage(t, m, "/", "some settings on the SD card can’t be used")
-	waitForPage(t, m, "/claim", "can’t find your friend’s box or be set up")
+	waitForPage(t, m, "/claim", "can’t find their box or be set up")
 	m.CutPower()
 	editBootPartition(t, disk, func(f *card.FATPartition) error {
 		return f.WriteFile(layout.SettingsFile, []byte("house = \"Mill Lane\"\n"))
@@ -65,7 +65,7 @@ func TestBoot_CorruptFAT(t *testing.T) {
 	m = startMachine(t, c)
 	waitForPage(t, m, "/healthz", "ok")
 	checkFile(t, m, "kept.txt", "kept before the FAT broke")
-	waitForFault(t, m, "The settings area of the SD card can’t be read")
+	waitForFault(t, m, "Its settings area can’t be read")
 }
 
 // TestBoot_WriteProtectedCard boots a box from a write-protected card. The box reports the problem

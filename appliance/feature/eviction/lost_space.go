@@ -74,7 +74,7 @@ func (p *Pages) handleResetSpace(q *page.Request) error {
 	case errors.Is(err, raftnode.ErrNoEligibleBox) && describeResetBlocker(q, r, s) != "":
 		return p.renderLostSpace(q, "")
 	case errors.Is(err, raftnode.ErrNoEligibleBox), errors.Is(err, raftnode.ErrSpaceNotLost):
-		return p.renderLostSpace(q, q.Translate("eviction.anew.away"))
+		return p.renderLostSpace(q, q.TranslateWithLinks("eviction.anew.away"))
 	case err != nil:
 		return err
 	}

@@ -194,7 +194,7 @@ func findUnreplacedBox(q *page.Request, r status.Report) (roster.Box, bool) {
 // nextStepAfterTakeover tells the current user who replaces the lost box.
 func nextStepAfterTakeover(q *page.Request) string {
 	if _, ok := findUnreplacedBox(q, status.Report{}); ok { // without a report, only removed boxes count
-		return q.Translate("takeover.next.own")
+		return q.TranslateWithLinks("takeover.next.own")
 	}
 	return q.Translate("takeover.next")
 }

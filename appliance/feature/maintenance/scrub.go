@@ -17,7 +17,7 @@ type scrubProgress struct {
 
 // loadScrub returns the progress of the running scrub, or the result of the last one.
 func (p *Pages) loadScrub(q *page.Request) (scrubProgress, error) {
-	r, err := p.StatusReporter.Report(q.R.Context())
+	r, err := p.StatusReporter.Report(i18n.NewContext(q.R.Context(), q.Translator.WithLinks()))
 	if err != nil {
 		return scrubProgress{}, err
 	}

@@ -83,7 +83,7 @@ func TestMerge_KeeperCancelsAfterTimeout(t *testing.T) {
 		oak.Destroy()
 		time.Sleep(11 * time.Minute)
 		bert := mill.LoggedInBrowser("bert")
-		bert.Get("/circle/joining").WantText("This is taking longer than expected", "Cancel merge")
+		bert.Get("/circle/joining").WantText("@merge.stuck", "Cancel merge")
 		bert.PostForm("/circle/joining/no").WantText("Ducks wasn’t merged into Hens")
 		mill.AddAccount("late")
 	})
@@ -112,7 +112,7 @@ func TestMerge_ReunitesSplitCircle(t *testing.T) {
 		mill.MustWrite("zoe", "/ducks.jpg", appliancetest.RandomBytes(3, 100_000))
 
 		invite := oak.CreateTicket()
-		mill.LoggedInBrowser("bert").PostForm("/circle/join", "ticket", invite).WantText("These circles were previously split", "will be deleted in both", "Anyone who chose one of the two circles after the split will join the merged circle")
+		mill.LoggedInBrowser("bert").PostForm("/circle/join", "ticket", invite).WantText("@merge.twins", "will be deleted in both", "Anyone who chose one of the two circles after the split will join the merged circle")
 		mergestest.RequestMerge(w, mill, oak, invite, "yes")
 		mergestest.RestartIntoMergedCircle(w, mill, oak)
 		mill.MustHaveFile("zoe", "/ducks.jpg", appliancetest.RandomBytes(3, 100_000))

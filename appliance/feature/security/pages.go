@@ -95,7 +95,7 @@ func newNoticeView(q *page.Request, n audit.Notice, credentials []audit.Credenti
 		adviceKey = "audit.all-revoked"
 	}
 	if q.Translator.HasMessage(adviceKey) {
-		view.Advice = q.Translate(adviceKey)
+		view.Advice = q.TranslateWithLinks(adviceKey)
 	}
 	for _, c := range credentials {
 		row := credentialRow{ID: c.ID, Label: label(q, c)}

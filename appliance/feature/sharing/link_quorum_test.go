@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	noQuorumMessage    = "can’t be verified right now"
+	noQuorumMessage    = "has lost contact with another server"
 	timeUnknownMessage = "clock isn’t set"
 )
 

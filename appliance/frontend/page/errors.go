@@ -45,12 +45,13 @@ func ExplainTimeout(err error, isPartitioned func() bool) error {
 	return &i18n.Error{Key: "error.apart", StableCode: "apart", Status: http.StatusConflict, Cause: err}
 }
 
-// ErrorMessage returns a user-facing message for any error. It logs internal errors.
+// ErrorMessage returns a user-facing message for any error, for a template to show; see
+// [i18n.Translator.WithLinks]. It logs internal errors.
 func (request *Request) ErrorMessage(err error) string {
 	if _, text, ok := request.explainError(err); ok {
 		return text
 	}
-	userErr := space.ExplainErrorIn(request.Translator, err)
+	userErr := space.ExplainErrorIn(request.Translator.WithLinks(), err)
 	if userErr.Status == http.StatusInternalServerError {
 		request.Logger.Error("page request failed", "err", err)
 	}

@@ -41,7 +41,7 @@ func (request *Request) NewFormWithValues(values map[string]string) *Form {
 		values = map[string]string{}
 	}
 	return &Form{
-		translator:       request.Translator,
+		translator:       request.Translator.WithLinks(),
 		Values:           values,
 		FieldErrors:      map[string]string{},
 		explainError:     request.explainError,

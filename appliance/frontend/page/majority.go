@@ -9,7 +9,7 @@ import (
 // online, or nil for any other message. Such a message ends with where to report a lost house, because
 // apps and commands show it too. A page has a button instead, and only the first sentence in bold.
 func (request *Request) shortenMajorityMessage(text string) *Flash {
-	problem, _, found := strings.Cut(text, " "+request.Translate("majority.advice"))
+	problem, _, found := strings.Cut(request.Translator.WithoutLinks(text), " "+request.Translate("majority.advice"))
 	if !found || request.UserSession.Account == "" {
 		return nil
 	}

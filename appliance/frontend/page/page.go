@@ -89,6 +89,9 @@ type Config struct {
 	// IsPagePath reports whether the box serves a page at a path. If it is nil, every page counts as
 	// served.
 	IsPagePath func(path string) bool
+	// MayOpen reports whether the user of a request may open the page at a path. If it is nil, messages
+	// have no links.
+	MayOpen func(q *Request, path string) bool
 }
 
 // Renderer renders web pages and serves their static files. It is safe for concurrent use.
@@ -236,7 +239,12 @@ func (request *Request) executeTemplate(w io.Writer, name, part string, data any
 	if err != nil {
 		return err
 	}
-	return t.ExecuteTemplate(w, part, data)
+	var markup strings.Builder
+	if err := t.ExecuteTemplate(&markup, part, data); err != nil {
+		return err
+	}
+	_, err = io.WriteString(w, request.resolveLinks(markup.String()))
+	return err
 }
 
 // link is the template data of a back link.
@@ -244,7 +252,7 @@ type link struct{ URL, Label string }
 
 func (s *Renderer) templateFuncs(w *i18n.Translator) template.FuncMap {
 	return template.FuncMap{
-		"say":     w.Translate,
+		"say":     w.WithLinks().Translate,
 		"picture": w.PairingPictureName,
 		"field":   func(f *Form, name string, options ...string) (Field, error) { return newField(w, f, name, options...) },
 		"bytes":   w.FormatBytes,
@@ -371,7 +379,7 @@ func (request *Request) RedirectWithMessage(to, text string) error {
 // RenderError responds with an error page, for an error that no form displays. The user never sees
 // the Go error itself.
 func (request *Request) RenderError(err error) {
-	userErr := space.ExplainErrorIn(request.Translator, err)
+	userErr := space.ExplainErrorIn(request.Translator.WithLinks(), err)
 	if _, text, ok := request.explainError(err); ok {
 		userErr = space.UserError{Status: http.StatusBadRequest, Problem: request.Translate("problem.title"), Advice: text} // the text is too long for a heading
 	}

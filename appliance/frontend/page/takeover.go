@@ -39,18 +39,19 @@ func (request *Request) WithTakeoverAdvice(text string) string {
 // timeout, and names the keeper who can end the wait.
 func (request *Request) explainError(err error) (field, text string, ok bool) {
 	err = ExplainTimeout(err, request.IsPartitioned)
-	field, text, ok = FormErrorMessage(request.Translator, err)
+	field, text, ok = FormErrorMessage(request.Translator.WithLinks(), err)
 	if e := usererror.From(err); e != nil && (e.Key == "error.apart" || e.Key == "refusal.needs-house") {
 		text = request.WithTakeoverAdvice(text)
 	}
 	return field, text, ok
 }
 
-// ExplainErrorTo returns the message that the pages would show to a user for err, for a handler that
-// has no [Request]. user is empty if nobody is logged in. ok is as for [FormErrorMessage].
+// ExplainErrorTo returns the message that the pages would show to a user for err, as plain text for a
+// handler that has no [Request]. user is empty if nobody is logged in. ok is as for
+// [FormErrorMessage].
 func (r *Renderer) ExplainErrorTo(user ident.AccountID, tr *i18n.Translator, err error) (text string, ok bool) {
 	request := &Request{Renderer: r, Translator: tr}
 	request.UserSession.Account = user
 	_, text, ok = request.explainError(err)
-	return text, ok
+	return tr.WithoutLinks(text), ok
 }

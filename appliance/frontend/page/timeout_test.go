@@ -22,7 +22,7 @@ func TestTimeout_IsExplainedByMissingMajority(t *testing.T) {
 		form := q.NewForm()
 		form.SetError(timeout)
 		for _, got := range []string{q.ErrorMessage(timeout), form.Error} {
-			if !strings.Contains(got, q.Translate(key)) {
+			if !strings.Contains(got, q.TranslateWithLinks(key)) {
 				t.Errorf("partitioned %t: got %q, want %s", isPartitioned, got, key)
 			}
 		}

@@ -168,5 +168,5 @@ func (q *request) handleDismissChecklist() error {
 	if err := q.recordChecklistAnswer(checklistDismissedProp); err != nil {
 		return err
 	}
-	return q.RedirectWithMessage("/", q.Translate("checklist.dismissed"))
+	return q.RedirectWithMessage("/", q.TranslateWithLinks("checklist.dismissed"))
 }

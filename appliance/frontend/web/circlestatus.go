@@ -1,6 +1,7 @@
 package web
 
 import (
+	"context"
 	"html/template"
 	"slices"
 	"strings"
@@ -66,9 +67,11 @@ const maxEventLogLines = 100
 
 // statusReport returns the status report of the circle. It logs the error and returns false if the
 // report is unavailable.
-func (q *request) statusReport() (status.Report, bool) {
-	r, err := q.cfg.StatusReporter.Report(q.R.Context())
-	if err != nil && q.R.Context().Err() == nil {
+func (q *request) statusReport() (status.Report, bool) { return q.loadStatusReport(q.R.Context()) }
+
+func (q *request) loadStatusReport(ctx context.Context) (status.Report, bool) {
+	r, err := q.cfg.StatusReporter.Report(ctx)
+	if err != nil && ctx.Err() == nil {
 		q.cfg.Logger.Warn("cannot build status report", "err", err)
 	}
 	return r, err == nil
@@ -77,7 +80,7 @@ func (q *request) statusReport() (status.Report, bool) {
 // loadCircleStatus builds the status part of the circle page. It returns nil if the status report
 // is unavailable.
 func (q *request) loadCircleStatus() *circleStatusPanel {
-	r, ok := q.statusReport()
+	r, ok := q.statusReportWithLinks()
 	if !ok {
 		return nil
 	}

@@ -60,7 +60,7 @@ func TestLockedPage_NamesKeepersOnlyAtHomeAndWarnsOfReset(t *testing.T) {
 			t.Errorf("from %s: %s", from, body)
 		}
 		pagetest.Want(t, body, "@degraded.locked.reset")
-		pagetest.WantNo(t, body, "@new.files.text~restored automatically")
+		pagetest.WantNo(t, body, "@new.files.text.meanwhile~restored automatically")
 	}
 }
 

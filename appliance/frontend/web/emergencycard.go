@@ -88,7 +88,7 @@ func (q *request) handleEmergencyCardOfferAnswer(f *page.Form) error {
 	case err != nil:
 		return err
 	default:
-		q.RedirectFlash("/", page.Flash{Text: q.Translate("emergency-card.later.done")})
+		q.RedirectFlash("/", page.Flash{Text: q.TranslateWithLinks("emergency-card.later.done")})
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"redhen/appliance/health/rules"
 	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
 )
 
 // TestFaultTemplate_RendersEveryKnownFault checks that every known fault is shown with the same
@@ -17,6 +18,8 @@ func TestFaultTemplate_RendersEveryKnownFault(t *testing.T) {
 	if len(known) < 15 {
 		t.Fatalf("only %d faults are known", len(known))
 	}
+	// The names of these pages have the word "device".
+	withoutPaths := strings.NewReplacer(i18n.English().SettingsPath("devices"), "", i18n.English().SettingsPath("connect"), "")
 	for _, f := range known {
 		html := renderFault(t, w, f)
 		for _, part := range []string{f.Description, "Is anything lost?", f.DataLossText, "What happens automatically", f.SelfHealingText, "What to do", f.SuggestedAction, "Who can help", f.WhoCanHelpText} {
@@ -27,7 +30,7 @@ func TestFaultTemplate_RendersEveryKnownFault(t *testing.T) {
 			}
 			html = html[i:]
 		}
-		for _, word := range strings.FieldsFunc(strings.ToLower(f.Description+" "+f.DataLossText+" "+f.SelfHealingText+" "+f.SuggestedAction+" "+f.WhoCanHelpText), func(r rune) bool { return strings.ContainsRune(" .,:;!?“”’", r) }) {
+		for _, word := range strings.FieldsFunc(strings.ToLower(f.Description+" "+f.DataLossText+" "+f.SelfHealingText+" "+withoutPaths.Replace(f.SuggestedAction)+" "+f.WhoCanHelpText), func(r rune) bool { return strings.ContainsRune(" .,:;!?“”’", r) }) {
 			switch strings.TrimSuffix(word, "s") {
 			case "node", "quorum", "raft", "shard", "replica", "term", "peer", "cluster", "user", "device", "error":
 				t.Errorf("%s says %q", f.Code, word)

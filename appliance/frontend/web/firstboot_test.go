@@ -94,7 +94,7 @@ func TestPendingGift_CannotBeClaimedByAccident(t *testing.T) {
 	c.state = firstboot.State{Stage: firstboot.StageFailedPermanently, IsGift: true, HasClaimCode: true, EnglishMessage: "The invite is too old."}
 	b.Get("/").WantHTML("The invite is too old. Ask your friend for a new SD card", "Create a circle")
 	c.state = firstboot.State{IsGift: true, CardProblems: []firstboot.Problem{{SettingsProblem: bootconfig.Problem{FileName: "redhen.toml", LineNumber: 3, Code: bootconfig.CodeInvalidTicket}}}}
-	b.Get("/").WantHTML("There’s a problem with the SD card", "redhen.toml, line 3").WantNo("/claim")
+	b.Get("/").WantHTML("@first-run.gift.broken", "redhen.toml, line 3").WantNo("/claim")
 	if code := b.PostForm("/claim", form...).StatusCode; code == http.StatusOK && w.IsClaimed() {
 		t.Error("it is claimed")
 	}

@@ -119,7 +119,7 @@ func (q *request) handleHousePage() error {
 }
 
 func (q *request) renderHouse(id ident.HouseID, f *page.Form) error {
-	report, _ := q.statusReport() // without a report, the page has only names
+	report, _ := q.statusReportWithLinks() // without a report, the page has only names
 	houses := q.listHouses(report)
 	i := slices.IndexFunc(houses, func(h houseRow) bool { return h.ID == id })
 	if i < 0 {

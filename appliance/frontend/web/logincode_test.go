@@ -164,7 +164,7 @@ func TestPasswordReset_WithKeeperLink(t *testing.T) {
 		t.Errorf("a second time: %d", code)
 	}
 	ben.Fetch("/files/ben").WantStatus(303)
-	ben.Get("/files/ben").WantHTML("You’ve been logged out.")
+	ben.Get("/files/ben").WantHTML("@login.lost")
 	w.newBrowser().Get("/files/ben").WantNo("@enter.else~logged out")
 }
 

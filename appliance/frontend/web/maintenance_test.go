@@ -512,7 +512,7 @@ func TestTakeover_RequiresHouseNameAndPassword(t *testing.T) {
 	b.Get("/circle/takeover").WantHTML("@takeover.none")
 	w.offlineBoxes[testBoxKey(2).BoxID()] = true
 	res := b.Get("/circle/takeover")
-	res.WantHTML("Oak Street has been offline since", "@takeover-summary.lost|house=Oak Street", "As the keeper of the box at Mill Lane", `name="house1"`)
+	res.WantHTML("Oak Street has been offline since", "@takeover-summary.lost|house=Oak Street", "@takeover.signs|house=Mill Lane", `name="house1"`)
 	for _, c := range []struct {
 		typed, password, want string
 	}{

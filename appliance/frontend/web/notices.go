@@ -21,7 +21,7 @@ func (s *Server) AppNotifications(r *http.Request, who ident.AccountID, login st
 	}
 	cards, faults := q.cardsAndFaults(report)
 	for _, d := range cards {
-		list = append(list, status.Notification{Key: d.Key, Title: d.Heading, Text: d.Text, Path: d.ButtonPath})
+		list = append(list, status.Notification{Key: d.Key, Title: d.Heading, Text: q.Translator.WithoutLinks(d.Text), Path: d.ButtonPath})
 	}
 	return append(list, report.Notifications(faults)...), nil
 }

@@ -89,5 +89,5 @@ func (q *request) handleDismissOnlyAtHome() error {
 	if err := q.recordChecklistAnswer(onlyAtHomeAnsweredProp); err != nil {
 		return err
 	}
-	return q.RedirectWithMessage("/", q.Translate("only-at-home.dismissed"))
+	return q.RedirectWithMessage("/", q.TranslateWithLinks("only-at-home.dismissed"))
 }

@@ -137,7 +137,7 @@ func (q *request) handleLogin() error {
 		return err
 	}
 	if stats, warn := q.failedLogins.takeFailures(q.UserSession.LoginName, f.Get("form")); warn {
-		q.RedirectFlash(page.SafeRedirectPath(f.Get("to")), page.Flash{IsError: true, Text: q.Translate("guessed", "n", stats.failureCount, "since", q.FormatTime(stats.firstFailureTime)), Details: []string{q.Translate("guessed.do")}})
+		q.RedirectFlash(page.SafeRedirectPath(f.Get("to")), page.Flash{IsError: true, Text: q.Translate("guessed", "n", stats.failureCount, "since", q.FormatTime(stats.firstFailureTime)), Details: []string{q.TranslateWithLinks("guessed.do")}})
 		return nil
 	}
 	if warning, ok := q.featureRoutes.passwordWarning(q.Request); ok {

@@ -81,6 +81,7 @@ func New(cfg Config, features ...page.Routes) (*Server, error) {
 		Operations: cfg.Operations, Login: cfg.SessionService.Login, DegradedReason: cfg.ReadOnlyReason, HasUnreadActivity: s.featureRoutes.hasUnread, UserNames: s.userDisplayNames,
 		TakeoverSigners: cfg.CircleRecords.TakeoverSigners,
 		Sidebar:         s.sidebar, CollectParts: s.featureRoutes.parts,
+		MayOpen:             s.mayOpen,
 		DescribeOtherHouses: s.describeOtherHouses,
 		IsPartitioned:       cfg.CircleRecords.Partitioned, IsCatchingUp: cfg.IsCatchingUp, IsPagePath: s.hasPage,
 		IsRestorePaused: func(ctx context.Context) bool {

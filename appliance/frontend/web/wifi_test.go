@@ -77,7 +77,7 @@ func TestWifi_ConfiguresUnclaimedBox(t *testing.T) {
 	b.PostForm("/wifi", "wifi-password", "correct horse").WantHTML("@required.other")
 	b.PostForm("/wifi", "ssid", "Home", "wifi-password", " correct horse").WantHTML("Connecting to “Home”", "@seconds|n=about 30")
 	a.onSetupHotspot = true
-	b.PostForm("/wifi", "ssid", "Home", "other", "Cellar", "wifi-password", "battery staple", "hidden", "yes").WantHTML("The box is switching to “Cellar”")
+	b.PostForm("/wifi", "ssid", "Home", "other", "Cellar", "wifi-password", "battery staple", "hidden", "yes").WantHTML("@wifi.joins.setup|name=Cellar")
 	b.PostForm("/wifi", "forget", "Old")
 	if want := []string{"Home/ correct horse", "Cellar/battery staple/hidden"}; !slices.Equal(a.knownNetworks, want) {
 		t.Errorf("got %q, want %q", a.knownNetworks, want)

@@ -22,7 +22,10 @@ func WithPasswordHint(err error, keepers []string) error {
 
 // Warnings returns the paragraphs that a keeper must see before turning encryption on.
 func Warnings(tr *i18n.Translator) (paragraphs []string) {
-	for _, key := range []string{"lock.terms.how", "lock.terms.person", "lock.terms.loss", "lock.terms.limits", "lock.terms.readable", "lock.terms.installed", "lock.terms.password"} {
+	for _, key := range []string{
+		"lock.terms.how", "lock.terms.person", "lock.terms.person.router", "lock.terms.loss", "lock.terms.limits",
+		"lock.terms.limits.thief", "lock.terms.readable", "lock.terms.installed", "lock.terms.password",
+	} {
 		paragraphs = append(paragraphs, tr.Translate(key))
 	}
 	return paragraphs

@@ -407,7 +407,7 @@ func TestSetup_IgnoresResetOnGiftOrNewBox(t *testing.T) {
 		b := newTestBox(t, map[string]string{"redhen-reset.txt": "password: three brown hens\n"})
 		b.circle.claimed, b.circle.self = true, roster.Box{KeeperID: "a", IsUnclaimedGift: true}
 		s, stop := b.start()
-		if got := s.State().TranslateProblems(nil); len(b.circle.resetCalls) != 0 || len(got) != 1 || !strings.Contains(got[0], "gift that hasn’t been set up yet") {
+		if got := s.State().TranslateProblems(nil); len(b.circle.resetCalls) != 0 || len(got) != 1 || !strings.Contains(got[0], "this gift box isn’t set up yet") {
 			t.Errorf("set %q, problems %q", b.circle.resetCalls, got)
 		}
 		stop()

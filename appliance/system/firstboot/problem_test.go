@@ -102,9 +102,9 @@ func TestProblem_DescribesBootFaults(t *testing.T) {
 		{Code: layout.FaultDiskFileSystemErrors, DiskName: "Extreme 55AE"}, {Code: layout.FaultDataMigrationFailed, DiskName: "Extreme 55AE", Detail: "no such device"}, {Code: layout.FaultSettingsUnreadable, Detail: "bad superblock"},
 	}})
 	if diff := cmp.Diff([]string{
-		"The disk “Extreme 55AE” had a file system error. Copies in other houses aren’t affected and will be used to restore any damaged data. The disk may be worn out, so have a new one ready.",
+		"Have a new disk ready, because “Extreme 55AE” had a file system error and may be worn out. Copies in other houses aren’t affected and will restore any damaged data.",
 		"This box’s data couldn’t be moved to the disk “Extreme 55AE” (no such device). Nothing is lost. Everything is still where it was.",
-		"The settings area of the SD card can’t be read (bad superblock). Nothing is lost, but updates and settings saved on it won’t work. Replace the SD card, but first download your files or check that they’re all stored in another house. Don’t reinstall redhen on this SD card, as that erases its data.",
+		"Download your files or check that another house has them all, then replace the SD card. Its settings area can’t be read (bad superblock), so updates and settings saved on it won’t work. Nothing is lost. Don’t reinstall redhen on this SD card, as that erases its data.",
 	}, s.State().TranslateProblems(nil)); diff != "" {
 		t.Error(diff)
 	}

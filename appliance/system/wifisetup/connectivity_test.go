@@ -14,17 +14,17 @@ import (
 func TestNetworkProblem_HasMessageForEachCause(t *testing.T) {
 	failedWifi := func(t wifi.JoinFailure) wifi.State { return wifi.State{JoinFailure: t, LastTriedSSID: "Attic"} }
 	for want, w := range map[string]connectivity{
-		"":                                {HasAddress: true, InternetReachable: true, HasNetworkCable: true},
-		"can’t reach the internet":        {HasAddress: true, HasNetworkCable: true},
-		"No network cable is plugged in.": {InternetReachable: true},
-		"and Wi-Fi isn’t set up":          {HasWifiRadio: true, InternetReachable: true},
-		"still trying to join":            {HasWifiRadio: true, KnownNetworks: []wifi.Network{{SSID: "Attic"}}},
-		"the box has no IP address":       {HasNetworkCable: true, HasWifiRadio: true, WifiState: failedWifi(wifi.FailureNotInRange)},
-		"“Attic” but has no IP address":   {HasWifiRadio: true, WifiState: wifi.State{CurrentLink: wifi.Link{SSID: "Attic"}}},
-		"“Attic” is out of range":         {HasWifiRadio: true, WifiState: failedWifi(wifi.FailureNotInRange)},
-		"can’t join “Attic”, probably because the Wi-Fi password has changed": {HasWifiRadio: true, WifiState: failedWifi(wifi.FailureRejected)},
-		"“Attic” is an enterprise Wi-Fi network":                              {HasWifiRadio: true, WifiState: failedWifi(wifi.FailureEnterpriseNetwork)},
-		"“Attic” only allows WPA3, which this box doesn’t support":            {HasWifiRadio: true, WifiState: failedWifi(wifi.FailureWPA3Unsupported)},
+		"":                                       {HasAddress: true, InternetReachable: true, HasNetworkCable: true},
+		"can’t reach the internet":               {HasAddress: true, HasNetworkCable: true},
+		"No network cable is plugged in.":        {InternetReachable: true},
+		"and Wi-Fi isn’t set up":                 {HasWifiRadio: true, InternetReachable: true},
+		"still trying to join":                   {HasWifiRadio: true, KnownNetworks: []wifi.Network{{SSID: "Attic"}}},
+		"the box has no IP address":              {HasNetworkCable: true, HasWifiRadio: true, WifiState: failedWifi(wifi.FailureNotInRange)},
+		"“Attic” but has no IP address":          {HasWifiRadio: true, WifiState: wifi.State{CurrentLink: wifi.Link{SSID: "Attic"}}},
+		"“Attic” is out of range":                {HasWifiRadio: true, WifiState: failedWifi(wifi.FailureNotInRange)},
+		"Save the correct password for “Attic”":  {HasWifiRadio: true, WifiState: failedWifi(wifi.FailureRejected)},
+		"“Attic” is an enterprise Wi-Fi network": {HasWifiRadio: true, WifiState: failedWifi(wifi.FailureEnterpriseNetwork)},
+		"“Attic” only allows WPA3, which this box doesn’t support": {HasWifiRadio: true, WifiState: failedWifi(wifi.FailureWPA3Unsupported)},
 	} {
 		s, got := w.networkProblem(), ""
 		if s.MessageKey != "" {

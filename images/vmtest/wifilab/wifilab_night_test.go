@@ -41,7 +41,7 @@ func TestWifi_HotspotSetupAndNetworkChanges(t *testing.T) {
 	l.selectNetwork(hotspot.PortalURL, "Home", "wrong horse", "")
 	l.waitForHotspot(defaultTimeout)
 	l.joinHotspot(name)
-	if a := l.mustSend(Request{Do: "get", URL: hotspot.PortalURL + "wifi"}); !strings.Contains(a.Text, "can’t join “Home”, probably because the Wi-Fi password") {
+	if a := l.mustSend(Request{Do: "get", URL: hotspot.PortalURL + "wifi"}); !strings.Contains(a.Text, "Save the correct password for “Home”") {
 		t.Errorf("a wrong password is told as %s", a.Text)
 	}
 	l.selectNetwork(hotspot.PortalURL, "Home", homePassphrase, "")

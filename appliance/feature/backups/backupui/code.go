@@ -55,7 +55,7 @@ func (p *Pages) keeperCards(q *page.Request, r status.Report) []page.ActionCard 
 		Key:         "backup-code-void",
 		Urgency:     page.UrgencyProblem,
 		Heading:     q.Translate("backups.code.void"),
-		Text:        q.Translate("backups.code.void.text"),
+		Text:        q.TranslateWithLinks("backups.code.void.text"),
 		ButtonPath:  codePath,
 		ButtonLabel: q.Translate("backups.code.show"),
 	})

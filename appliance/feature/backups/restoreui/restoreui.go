@@ -297,7 +297,7 @@ func (p *Pages) actionCards(q *page.Request, report status.Report) []page.Action
 		})
 	}
 	if q.IsKeeper() {
-		text = append(text, q.Translate("rebuild.review.keeper"), q.Translate("rebuild.review.targets"))
+		text = append(text, q.TranslateWithLinks("rebuild.review.keeper"), q.TranslateWithLinks("rebuild.review.targets"))
 	}
 	return append(cards, page.ActionCard{
 		Key: "restored " + r.RestoredAt.String(), Heading: q.Translate("rebuild.review"), Text: strings.Join(text, " "),
@@ -337,7 +337,7 @@ func describeLosses(q *page.Request, r rebuild.Record, date string) []string {
 	if q.IsKeeper() && damaged > 0 {
 		text = append(text, q.Translate("rebuild.review.damaged.keeper", "n", damaged))
 	}
-	return append(text, q.Translate("rebuild.review.fetch"))
+	return append(text, q.TranslateWithLinks("rebuild.review.fetch"))
 }
 
 func (p *Pages) handleReviewed(q *page.Request) error {

@@ -70,7 +70,7 @@ func (p *Pages) handleCreateAppPassword(q *page.Request, f *page.Form) error {
 	})
 	switch {
 	case isRefusedWith(err, circlestate.LimitReached):
-		f.Error = q.Translate("device.full", "n", circlestate.MaxAppPasswords)
+		f.Error = q.TranslateWithLinks("device.full", "n", circlestate.MaxAppPasswords)
 		return rerender(f)
 	case err != nil:
 		return q.RenderFormError(f, err, rerender, "device")
@@ -94,7 +94,7 @@ func (p *Pages) handleNewPasswordPage(q *page.Request) error {
 	id := q.R.PathValue("id")
 	s, ok := page.GetFlash[newAppPassword](q.FlashStore, q.UserSession.Account, id)
 	if !ok {
-		q.RedirectFlash("/connect", page.Flash{Text: q.Translate("device.gone"), Details: []string{q.Translate("device.gone.text")}})
+		q.RedirectFlash("/connect", page.Flash{Text: q.Translate("device.gone"), Details: []string{q.TranslateWithLinks("device.gone.text")}})
 		return nil
 	}
 	if q.R.Method == http.MethodGet {

@@ -143,7 +143,7 @@ func (p pathRequest) createFolder(f *page.Form) (a space.WriteResult, ok bool) {
 
 // explainErrorWithAdvice explains err to the user: what happened and what to do.
 func (p pathRequest) explainErrorWithAdvice(err error) string {
-	t := space.ExplainErrorIn(p.Translator, err)
+	t := space.ExplainErrorIn(p.Translator.WithLinks(), err)
 	return t.Problem + " " + t.Advice
 }
 

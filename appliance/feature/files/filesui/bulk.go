@@ -78,7 +78,7 @@ type bulkResult struct {
 
 func (r *bulkResult) add(p pathRequest, info space.Info, a space.WriteResult, err error) {
 	if err != nil {
-		r.failureMessages = append(r.failureMessages, p.Translate("upload.failed", "name", info.Name, "why", space.ExplainErrorIn(p.Translator, err).String()))
+		r.failureMessages = append(r.failureMessages, p.Translate("upload.failed", "name", info.Name, "why", space.ExplainErrorIn(p.Translator.WithLinks(), err).String()))
 		return
 	}
 	if len(r.succeededNames) == 0 || a.DurableCopyCount < r.minCopies {

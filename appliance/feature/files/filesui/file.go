@@ -154,7 +154,7 @@ func (p pathRequest) describeReplication(s status.Space) string {
 	case s.UnreplicatedWrites > 0 && s.IsTooLargeForSecondHouse():
 		return p.Translate("kept.no-room", "n", s.UnreplicatedWrites) + backlogs
 	case s.SoleHolderHouse != "":
-		return p.Translate("kept.last", "house", s.SoleHolderHouse)
+		return p.TranslateWithLinks("kept.last", "house", s.SoleHolderHouse)
 	case s.UnreplicatedWrites > 0:
 		return p.Translate("kept.waiting", "n", s.UnreplicatedWrites) + backlogs
 	case len(s.HousesWithCompleteCopy) == 0:

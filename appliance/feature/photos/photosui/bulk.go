@@ -155,7 +155,7 @@ func (r *removalResult) recordOutcome(v *request, path string, info space.Info, 
 		r.failureMessages = append(r.failureMessages, v.Translate("album.out.theirs", "name", v.displayPath(path)))
 		return false
 	case !errors.Is(err, space.ErrNotFound):
-		r.failureMessages = append(r.failureMessages, v.Translate("upload.failed", "name", v.displayPath(path), "why", space.ExplainErrorIn(v.Translator, err).String()))
+		r.failureMessages = append(r.failureMessages, v.Translate("upload.failed", "name", v.displayPath(path), "why", space.ExplainErrorIn(v.Translator.WithLinks(), err).String()))
 		return false
 	}
 	return true

@@ -169,7 +169,7 @@ func (v *request) applyReaction(ph photolib.Photo, f *page.Form) error {
 	case errors.Is(err, album.ErrRateLimited):
 		v.RedirectFlash(photoURL, page.Flash{IsError: true, Text: v.Translate("comments.many", "most", album.MaxReactionsPerHour)})
 	default:
-		v.RedirectFlash(photoURL, page.Flash{IsError: true, Text: space.ExplainErrorIn(v.Translator, err).String()})
+		v.RedirectFlash(photoURL, page.Flash{IsError: true, Text: space.ExplainErrorIn(v.Translator.WithLinks(), err).String()})
 	}
 	return nil
 }

@@ -188,7 +188,7 @@ func (pr *pageRequest) openPersonalSpace() (*space.FS, error) {
 func (pr *pageRequest) describeUnavailability(err error) string {
 	switch {
 	case errors.Is(err, sharedspace.ErrPartitioned):
-		return pr.WithTakeoverAdvice(pr.Translate("albums.apart"))
+		return pr.WithTakeoverAdvice(pr.TranslateWithLinks("albums.apart"))
 	case errors.Is(err, space.ErrBoxOutdated):
 		if boxes, _ := pr.photoPages.FilePages.DescribeOutdatedBoxes(pr.Request); len(boxes) > 0 {
 			return pr.Translate("albums.old", "n", len(boxes), "boxes", pr.Translator.JoinList(boxes))

@@ -92,7 +92,7 @@ func (r *request) unavailableReason() string {
 	case err == nil:
 		return ""
 	case !errors.Is(err, space.ErrBoxOutdated):
-		return r.WithTakeoverAdvice(r.Translate("links.apart"))
+		return r.WithTakeoverAdvice(r.TranslateWithLinks("links.apart"))
 	}
 	if boxes, _ := r.OutdatedBoxes(r.Request); len(boxes) > 0 {
 		return r.Translate("albums.old", "n", len(boxes), "boxes", r.Translator.JoinList(boxes))
@@ -115,7 +115,7 @@ func (r *request) recordFormError(f *page.Form, err error) error {
 	case errors.Is(err, sharelink.ErrTimeUnknown):
 		f.Error = r.Translate("links.no-time")
 	case errors.Is(err, space.ErrBoxOutdated), errors.Is(err, space.ErrTooFewHousesOnline):
-		f.Error = cmp.Or(r.unavailableReason(), r.WithTakeoverAdvice(r.Translate("links.apart")))
+		f.Error = cmp.Or(r.unavailableReason(), r.WithTakeoverAdvice(r.TranslateWithLinks("links.apart")))
 	case errors.Is(err, space.ErrLimitExceeded):
 		f.Error = r.Translate("links.too-many")
 	default:

@@ -105,11 +105,11 @@ func (s *siteRequest) handleUploadImage() error {
 	}
 	switch {
 	case err != nil && isFromLibrary:
-		s.writeJSON(http.StatusUnprocessableEntity, map[string]string{"error": s.libraryPhotoErrorText(err)})
+		s.writeJSON(http.StatusUnprocessableEntity, map[string]string{"error": s.Translator.WithoutLinks(s.libraryPhotoErrorText(err))})
 	case errors.Is(err, thumbnail.ErrNoThumbnail):
 		s.writeJSON(http.StatusUnprocessableEntity, map[string]string{"error": s.Translate("editor.picture.unreadable", "most", s.Translator.FormatBytes(maxImageBytes))})
 	case err != nil:
-		s.writeJSON(http.StatusUnprocessableEntity, map[string]string{"error": s.errorText(err)})
+		s.writeJSON(http.StatusUnprocessableEntity, map[string]string{"error": s.Translator.WithoutLinks(s.errorText(err))})
 	default:
 		s.writeJSON(http.StatusOK, s.newImageTarget(file, img.sitePath))
 	}

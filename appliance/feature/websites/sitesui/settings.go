@@ -50,7 +50,7 @@ func (s *siteRequest) renderSettings(f *page.Form) error {
 		}
 	}
 	for _, name := range s.site.CustomDomains {
-		statusText, advice := s.HostnameManager.DomainState(name).Translate(s.Translator, s.Now())
+		statusText, advice := s.HostnameManager.DomainState(name).Translate(s.Translator.WithLinks(), s.Now())
 		b.Domains = append(b.Domains, customDomain{name, hostnames.DisplayDomain(name), statusText, advice})
 	}
 	return s.renderSitePage("site-more", s.Translate("sites.more"), f, b)
@@ -125,7 +125,7 @@ func (s *siteRequest) addDomain(f *page.Form) error {
 	default:
 		pageURL := s.overviewURL() + "/more"
 		n := page.Flash{Text: s.Translate("sites.domain.added", "domain", hostnames.DisplayDomain(name))}
-		if _, advice := s.HostnameManager.DomainState(name).Translate(s.Translator, s.Now()); advice != "" {
+		if _, advice := s.HostnameManager.DomainState(name).Translate(s.Translator.WithLinks(), s.Now()); advice != "" {
 			n.Details = []string{advice}
 		}
 		return s.redirectWithResult(err, pageURL, pageURL, n)

@@ -221,7 +221,7 @@ func (q *request) lookupUser(value string) (ident.AccountID, string, error) {
 func (q *request) unavailableReason(err error) string {
 	switch {
 	case errors.Is(err, sharedspace.ErrPartitioned):
-		return q.WithTakeoverAdvice(q.Translate("sites.apart"))
+		return q.WithTakeoverAdvice(q.TranslateWithLinks("sites.apart"))
 	case errors.Is(err, space.ErrBoxOutdated):
 		if boxes, _ := q.FilePages.DescribeOutdatedBoxes(q.Request); len(boxes) > 0 {
 			return q.Translate("sites.old", "n", len(boxes), "boxes", q.Translator.JoinList(boxes))

@@ -31,14 +31,20 @@ func Verbatim(text string) string { return "@=" + text }
 func Contains(body, want string) bool {
 	body = sizeSpaces.Replace(body)
 	if text, ok := literal(want); ok {
-		return strings.Contains(body, text)
+		return strings.Contains(body, text) || strings.Contains(spellOutLinks(body), text)
 	}
 	pattern, err := messagePattern(want)
 	if err != nil {
 		panic(err)
 	}
-	return pattern.MatchString(html.UnescapeString(tagBrackets.Replace(body)))
+	return pattern.MatchString(html.UnescapeString(tagBrackets.Replace(spellOutLinks(body))))
 }
+
+var pageLinkPattern = regexp.MustCompile(`<a class="page-link" href="[^"]*" title="([^"]*)">[^<]*</a>`)
+
+// spellOutLinks replaces the links in the messages of a page with their paths through Settings, so
+// that a check finds a message whether or not the reader gets the link.
+func spellOutLinks(body string) string { return pageLinkPattern.ReplaceAllString(body, "$1") }
 
 // sizeSpaces undoes the no-break spaces that pages put between a size and its unit.
 var sizeSpaces = strings.NewReplacer("\u00a0kB", " kB", "\u00a0MB", " MB", "\u00a0GB", " GB", "\u00a0TB", " TB")

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"redhen/appliance/i18n"
 )
 
 // Response is an HTTP response whose body has been read. Its checks return it, so that they can be
@@ -58,6 +60,9 @@ func Read(t testing.TB, res *http.Response, err error) Response {
 	if err != nil {
 		t.Fatalf("%s: %v", request, err)
 	}
+	if i18n.HasLinks(string(body)) {
+		t.Errorf("%s: a message with links was sent without a template: %.2000s", request, body)
+	}
 	return Response{res.StatusCode, res.Request.URL.Path, res.Header, string(body), t, res.Request.URL, fmt.Sprintf("%.200s (%d)", request, res.StatusCode), nil}
 }
 
@@ -66,9 +71,10 @@ func (r Response) Cookies() []*http.Cookie { return (&http.Response{Header: r.He
 
 var markupPattern = regexp.MustCompile(`(?s)<head>.*?</head>|<[^>]*>`)
 
-// Text returns the text of the page's body without markup, with one space between words.
+// Text returns the text of the page's body without markup, with one space between words. A link in a
+// message appears as its path through Settings.
 func (r Response) Text() string {
-	return strings.Join(strings.Fields(html.UnescapeString(markupPattern.ReplaceAllString(r.Body, " "))), " ")
+	return strings.Join(strings.Fields(html.UnescapeString(markupPattern.ReplaceAllString(spellOutLinks(r.Body), " "))), " ")
 }
 
 // HasText reports whether the page shows text, outside its markup.
@@ -76,7 +82,7 @@ func (r Response) HasText(text string) bool {
 	if text, ok := literal(text); ok {
 		return strings.Contains(r.Text(), text)
 	}
-	return Contains(markupPattern.ReplaceAllString(r.Body, "\n"), text)
+	return Contains(markupPattern.ReplaceAllString(spellOutLinks(r.Body), "\n"), text)
 }
 
 // String describes the response for a failure message.

@@ -24,7 +24,7 @@ type vocabularyRule struct {
 var backupKeys = []string{
 	`^(backup[a-z-]*|fetch|rebuild|restore|recovery|brought-back|protection)\.`,
 	`\.backups?(\.|$)`,
-	`^fault\.drill-failed\.do$`, // names the section of Settings
+	`^(fault\.drill-failed\.do|settings-path\.drill)$`, // names the section of Settings
 	`[.-]in-backup(\.|$)`,
 	`\.partner(\.|$)`,
 	`^(fault|eventlog)\.(backup|partner|restore)-`,
@@ -58,6 +58,12 @@ var vocabularyRules = []vocabularyRule{
 		word:      `\bcards?\b|karten?\b`,
 		unless:    `(SD|memory) cards?|redhen card write|(SD-|Speicher)karten?|\(karte\)|„karte“`, // an example names a page with a map
 		suggested: `"SD card", or "sheet" for printed paper`,
+	},
+	{
+		word:      `free up space|speicher(platz)? frei(zu)?geben`,
+		keys:      []string{`.`},
+		butNot:    `^(devices?|connect|reuploads)\.|^rewind\.loss\.photos\.`, // about phones
+		suggested: `"delete from phone", because "free up space" means a box's storage`,
 	},
 	{
 		word:      `\btrash\b|papierkorb`,
@@ -115,6 +121,8 @@ func TestVocabularyRules_FindMisusedWords(t *testing.T) {
 		{"checklist.card", "Put the emergency card next to the SD card", "card"},
 		{"checklist.card", "Notfallkarte drucken", "karte"},
 		{"files.removed", "Moved to the trash.", "trash"},
+		{"devices.free", "Free up space", "Free up space"},
+		{"home.do.room", "Free up space", ""},
 		{"backups.run", "Back up now", ""},
 		{"backup.title.partner", "Backup-Partner {name}", ""},
 		{"write-card.now", "Writing the {card}. Don’t remove the SD card.", ""},

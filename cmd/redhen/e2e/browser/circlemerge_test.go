@@ -46,7 +46,7 @@ func TestCircleMerge_RenamesDuplicatesAndKeepsFiles(t *testing.T) {
 	anna.tap("Accept merge")
 	anna.confirmAdmission(annaPassword)
 	anna.waitForText("Merge accepted.")
-	friend.waitForText("Welcome to Riverside", "yours is now anna2")
+	friend.waitForText("Welcome to Riverside", "Log in as anna2")
 	friend.checkPage("marry-done")
 	friend.navigate(pond.URL() + "/")
 	friend.unfoldNotices("Your username is now anna2", "Stored in 2 houses.")

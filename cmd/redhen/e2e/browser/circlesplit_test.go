@@ -75,7 +75,7 @@ func TestRemovedBox_KeeperCanStillLogIn(t *testing.T) {
 	anna.tap("Lost or stolen boxes")
 	anna.waitForText("Select the box to report.")
 	anna.followLink("#lost ul.links a")
-	anna.waitForText("Split the circle", "don’t report it as stolen")
+	anna.waitForText("Split the circle", "as stolen if its keeper still has it")
 	anna.checkPage("gone-in-reach")
 	anna.tap("Stolen or in the wrong hands")
 	anna.fillFields("confirm", "Oak Street", "password", annaPassword)
