@@ -15,6 +15,9 @@ func (n *Network) LinkName() string { return n.endpoints[0].link }
 // Run calls f in the network namespace of the program.
 func (n *Network) Run(f func() error) error { return n.endpoints[0].namespace.run(f) }
 
+// RemoveFailSafe deletes the table that cuts the program off while its firewall is missing.
+func (n *Network) RemoveFailSafe() error { return n.failSafe.close() }
+
 // ConnectionLimit lets a test lower the limit, which a network namespace cannot do in the kernel.
 var ConnectionLimit = &connectionLimit
 

@@ -7,8 +7,6 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"strings"
-	"sync"
 
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
@@ -16,18 +14,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const (
-	forwardingSetting = "/proc/sys/net/ipv4/ip_forward"
-	// guardTable exists while this package has switched forwarding on. It drops all forwarded packets
-	// that do not belong to a program.
-	guardTable = "redhen-forwarding"
-	// firstSourcePort is above the ports that the box uses. Masquerading keeps a source port, so a
-	// program could otherwise receive packets that are meant for the box.
-	firstSourcePort = 61000
-)
-
-// tablesMu serializes changes of the firewall, because all networks share the guard table.
-var tablesMu sync.Mutex
+// firstSourcePort is above the ports that the box uses. Masquerading keeps a source port, so a program
+// could otherwise receive packets that are meant for the box.
+const firstSourcePort = 61000
 
 // blockedPrefixes returns the destinations that the program must not reach: those that are not
 // public, the networks and routers to which the box is attached, and the house's public addresses.
@@ -116,64 +105,41 @@ func writeRules(link string, addr netip.Addr, blocked []netip.Prefix, isFull boo
 
 	t.chain("nat", nftables.ChainHookPostrouting, nftables.ChainPriorityNATSource)
 	t.add(isOwn, rule{&expr.Masq{}})
-	tablesMu.Lock()
-	defer tablesMu.Unlock()
 	return t.commit()
 }
 
-// enableForwarding makes the kernel forward the packets of programs, and no others. It leaves a
-// machine alone that already forwards packets.
-func enableForwarding() error {
-	tablesMu.Lock()
-	defer tablesMu.Unlock()
-	if readText(forwardingSetting) == "1" {
-		return nil
-	}
-	t := newTransaction(guardTable)
-	t.chain("forward", nftables.ChainHookForward, nftables.ChainPriorityFilter)
-	t.add(matchInterface(expr.MetaKeyIIFNAME, linkPrefix), verdict(expr.VerdictAccept))
-	t.add(matchInterface(expr.MetaKeyOIFNAME, linkPrefix), verdict(expr.VerdictAccept))
-	t.add(verdict(expr.VerdictDrop))
-	if err := t.commit(); err != nil {
-		return err
-	}
-	return writeText(forwardingSetting, "1")
+// hasTable is false for a table that other software has deleted, and after an error.
+func hasTable(name string) bool {
+	var conn nftables.Conn
+	_, err := conn.ListTableOfFamily(name, nftables.TableFamilyINet)
+	return err == nil
 }
 
-// removeRules removes the rules of a network. After the last network, it switches forwarding off.
-func removeRules(link string) error {
-	tablesMu.Lock()
-	defer tablesMu.Unlock()
+// removeTable removes a table if it exists.
+func removeTable(name string) error {
 	var conn nftables.Conn
-	tables, err := conn.ListTablesOfFamily(nftables.TableFamilyINet)
+	table, err := conn.ListTableOfFamily(name, nftables.TableFamilyINet)
 	if errors.Is(err, unix.EPROTONOSUPPORT) || errors.Is(err, unix.EINVAL) {
 		return nil // the kernel has no nftables, so it has no rules
-	} else if err != nil {
-		return fmt.Errorf("list firewall tables: %w", err)
+	} else if err == nil {
+		conn.DelTable(table)
+		err = conn.Flush()
 	}
-	isLast := !slices.ContainsFunc(tables, func(t *nftables.Table) bool { return t.Name != link && strings.HasPrefix(t.Name, linkPrefix) })
-	for _, t := range tables {
-		if t.Name == guardTable && isLast {
-			if err := writeText(forwardingSetting, "0"); err != nil {
-				return err
-			}
-		} else if t.Name != link {
-			continue
-		}
-		conn.DelTable(t)
+	if ignoreMissing(err) != nil {
+		return fmt.Errorf("remove firewall table %s: %w", name, err)
 	}
-	return conn.Flush()
+	return nil
 }
 
 // transaction replaces the rules of one table.
 type transaction struct {
-	conn    nftables.Conn
+	conn    *nftables.Conn
 	table   *nftables.Table
 	current *nftables.Chain
 }
 
 func newTransaction(table string) *transaction {
-	t := &transaction{table: &nftables.Table{Name: table, Family: nftables.TableFamilyINet}}
+	t := &transaction{conn: new(nftables.Conn), table: &nftables.Table{Name: table, Family: nftables.TableFamilyINet}}
 	t.conn.FlushTable(t.conn.AddTable(t.table))
 	return t
 }

@@ -47,6 +47,7 @@ type Network struct {
 	cfg       NetworkConfig
 	endpoints []*endpoint // the main container's is the first
 	gateway   namespace
+	failSafe  failSafe
 	blocked   atomic.Pointer[[]netip.Prefix] // the latest result of blockedPrefixes
 	ctx       context.Context                // is done when the network is closed
 	tasks     sync.WaitGroup
@@ -91,7 +92,7 @@ func (r *Runtime) Connect(d *Disk, cfg NetworkConfig) (*Network, error) {
 	n.close = sync.OnceValue(func() error {
 		cancel()
 		n.tasks.Wait()
-		err := errors.Join(disconnect(d.key), n.gateway.Close())
+		err := errors.Join(disconnect(d.key), n.failSafe.close(), n.gateway.Close())
 		for _, e := range n.endpoints {
 			err = errors.Join(err, e.namespace.Close())
 		}
@@ -116,9 +117,12 @@ func (n *Network) setUp(key string) (err error) {
 	isFull := isConnectionTableFull()
 	for _, step := range []func() error{
 		func() error { return os.WriteFile(networkMarker(key), nil, 0o600) },
-		func() error { return n.writeRules(blocked, isFull) }, enableForwarding,
+		func() error { return n.writeRules(blocked, isFull) },
+		func() error { return n.failSafe.open(n.endpoints) },
 		func() error { return n.gateway.run(setUpGateway) },
 		n.connectEndpoints,
+		func() error { return n.setForwarding("1") },
+		enableForwarding,
 		n.serveDNS,
 	} {
 		if err := step(); err != nil {
@@ -126,6 +130,7 @@ func (n *Network) setUp(key string) (err error) {
 		}
 	}
 	n.tasks.Go(func() { n.followChanges(blocked, isFull) })
+	n.tasks.Go(n.keepForwarding)
 	return nil
 }
 
@@ -222,8 +227,9 @@ func configureLink(name string, addr netip.Addr, routes ...netlink.Route) error 
 
 func hostNet(a netip.Addr) *net.IPNet { return netlink.NewIPNet(a.AsSlice()) }
 
-// followChanges updates the firewall when the box or the house gets another address, and when the
-// connection table fills or empties. If it cannot, the program has no internet access until it can.
+// followChanges updates the firewall when the box or the house gets another address, when the
+// connection table fills or empties, and when other software has deleted the rules. If it cannot, the
+// program has no internet access until it can.
 func (n *Network) followChanges(applied []netip.Prefix, wasFull bool) {
 	for tick := time.Tick(time.Second); ; {
 		select {
@@ -233,8 +239,12 @@ func (n *Network) followChanges(applied []netip.Prefix, wasFull bool) {
 		}
 		blocked, err := n.blockedPrefixes()
 		isFull := isConnectionTableFull()
-		if err != nil || slices.Equal(blocked, applied) && isFull == wasFull {
-			continue // a change has interrupted the listing, or nothing has changed
+		if err != nil {
+			continue // a change has interrupted the listing
+		}
+		if slices.Equal(blocked, applied) && isFull == wasFull && n.hasRules() {
+			n.setForwarding("1") // a change of the machine-wide setting overwrites it
+			continue
 		}
 		n.blocked.Store(&blocked)
 		applied = nil
@@ -246,9 +256,13 @@ func (n *Network) followChanges(applied []netip.Prefix, wasFull bool) {
 	}
 }
 
+func (n *Network) hasRules() bool {
+	return !slices.ContainsFunc(n.endpoints, func(e *endpoint) bool { return !hasTable(e.link) })
+}
+
 func (n *Network) setForwarding(value string) (err error) {
 	for _, e := range n.endpoints {
-		err = errors.Join(err, writeText("/proc/sys/net/ipv4/conf/"+e.link+"/forwarding", value))
+		err = errors.Join(err, writeText(forwardingSettingOf(e.link), value))
 	}
 	return err
 }
@@ -269,9 +283,12 @@ func disconnect(key string) error {
 				return fmt.Errorf("remove %s: %w", name, err)
 			}
 		}
-		if err := removeRules(name); err != nil {
+		if err := removeTable(name); err != nil {
 			return err
 		}
+	}
+	if err := disableForwarding(); err != nil {
+		return err
 	}
 	return ignoreMissing(os.Remove(networkMarker(key)))
 }

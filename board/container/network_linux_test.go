@@ -149,6 +149,7 @@ func TestNetwork_ReachesOnlyTheInternet(t *testing.T) {
 
 	// The home network can use the box neither to reach a program nor as a router.
 	far := newFarHost(t)
+	check(t, os.WriteFile("/proc/sys/net/ipv4/conf/eth1/forwarding", []byte("1"), 0)) // for the replies
 	fromHome := func() (program, routed bool) {
 		router.Run(func() { // the program would be allowed to reply to a public address
 			program, routed = reaches(internet, s.Network.Addr().String()+":443"), reaches(internet, far+":443")
@@ -171,6 +172,7 @@ func TestNetwork_ReachesOnlyTheInternet(t *testing.T) {
 
 	// All refusals are due to the rules, which a program's network rewrites when addresses change.
 	waitUntil(t, "the other program is up to date", func() bool { return strings.Contains(other.run("dial " + later[1])[0], "refused") })
+	check(t, s.Network.RemoveFailSafe(), other.Network.RemoveFailSafe())
 	removeFilters(t)
 	wantAll(append(forbidden, later...), "^ok ")
 	waitUntil(t, "the home network gets through", func() bool { program, routed := fromHome(); return program && routed })
