@@ -74,6 +74,10 @@ type Config struct {
 	// ContainerRuntimeDir is the directory of the programs that run containers. If it is empty, the
 	// box stores hosted services but does not run them.
 	ContainerRuntimeDir string
+	// IsInstalled means that the box is the service that "redhen install" or the Debian package sets up.
+	IsInstalled bool
+	// BackupUser, if set, is the user as whom a box that runs as root accesses backup folders.
+	BackupUser *LinuxUser
 	// ReserveMemory, if set, is told how much memory hosted programs may use.
 	ReserveMemory func(bytes int64)
 
@@ -164,3 +168,6 @@ func (c *Config) BootsFromSDCard() bool {
 
 // ServesHTTP reports whether the box serves pages and network protocols.
 func (c *Config) ServesHTTP() bool { return c.HTTPAddr != "" }
+
+// LinuxUser is a user of the box's operating system, with its group.
+type LinuxUser struct{ UID, GID int }

@@ -16,6 +16,7 @@ import (
 	"redhen/appliance/feature/backups/lostfiles"
 	"redhen/appliance/feature/backups/partner"
 	"redhen/appliance/feature/backups/rebuild"
+	"redhen/appliance/feature/backups/store"
 	"redhen/appliance/feature/backups/usb"
 	"redhen/appliance/feature/files"
 	"redhen/appliance/feature/gifts"
@@ -82,11 +83,12 @@ func New(
 
 func newService(c *core.Core) *backup.Service {
 	return backup.New(backup.Config{
-		Box:      c.BoxID,
-		Node:     c.Node,
-		Vault:    c.Vault,
-		StateDir: c.Config.StateDir,
-		Logger:   c.Log,
+		Box:            c.BoxID,
+		Node:           c.Node,
+		Vault:          c.Vault,
+		StateDir:       c.Config.StateDir,
+		DirectoryOwner: (*store.Owner)(c.Config.BackupUser),
+		Logger:         c.Log,
 		RestoreMaterial: func(circle kv.Reader) ([]byte, error) {
 			return rebuild.Material(circle, c.Key, ReadIPFSChoice(c.Config.StateDir, c.Log))
 		},

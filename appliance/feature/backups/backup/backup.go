@@ -16,6 +16,7 @@ import (
 
 	"redhen/appliance/account/vault"
 	"redhen/appliance/feature/backups/format"
+	"redhen/appliance/feature/backups/store"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
@@ -62,6 +63,8 @@ type Config struct {
 	Node     RaftNode
 	Vault    *vault.Vault
 	StateDir string
+	// DirectoryOwner, if set, is the user as whom the box accesses targets of the kind [Directory].
+	DirectoryOwner *store.Owner
 	// RestoreMaterial returns [format.Snapshot.Restore] for a copy of the circle state.
 	RestoreMaterial func(circle kv.Reader) ([]byte, error)
 	// SenderOf returns the box that has made a snapshot, or "" if that is unknown.
@@ -117,7 +120,7 @@ type Service struct {
 // New returns a Service that can write to directories.
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, wake: make(chan struct{}, 1), jobs: map[string]*job{}}
-	s.drivers = map[Kind]Driver{Directory: {Open: s.openDirectory, OpenSource: readDirectory}}
+	s.drivers = map[Kind]Driver{Directory: {Open: s.openDirectory, OpenSource: s.readDirectory}}
 	s.archive.sources = map[string]*source{}
 	s.archive.ctx, s.archive.stop = context.WithCancel(context.Background())
 	return s

@@ -29,12 +29,12 @@ func (s *Service) prepareDirectory(ctx context.Context, t Target, keys format.Ke
 	case isPrivateTemp(resolve(t.Path)):
 		return s.refusal("private-tmp", t)
 	}
-	if source, err := store.OpenReadOnly(t.Path); err == nil {
+	if source, err := store.OpenReadOnlyAs(t.Path, s.cfg.DirectoryOwner); err == nil {
 		if _, err := s.listOwn(ctx, t, source, keys); err != nil {
 			return err
 		}
 	}
-	dir, err := store.Open(store.Config{Dir: t.Path})
+	dir, err := store.Open(store.Config{Dir: t.Path, Owner: s.cfg.DirectoryOwner})
 	switch {
 	case errors.Is(err, store.ErrBusy): // it is a target already
 		return nil
@@ -49,7 +49,7 @@ func (s *Service) prepareDirectory(ctx context.Context, t Target, keys format.Ke
 // noteExistingBackups makes the history of a new target describe the newest backup in its directory. If that
 // cannot be read now, the first run finds it.
 func (s *Service) noteExistingBackups(ctx context.Context, t *Target, keys format.Keys) {
-	dir, err := store.Open(store.Config{Dir: t.Path, MustExist: true})
+	dir, err := store.Open(store.Config{Dir: t.Path, Owner: s.cfg.DirectoryOwner, MustExist: true})
 	if err != nil {
 		return
 	}
@@ -87,14 +87,14 @@ func (s *Service) sharesFileSystem(dir string) bool {
 	return syscall.Stat(dir, &a) == nil && syscall.Stat(s.cfg.StateDir, &b) == nil && a.Dev == b.Dev
 }
 
-func readDirectory(_ context.Context, t Target) (format.Source, func() error, error) {
-	source, err := store.OpenReadOnly(t.Path)
+func (s *Service) readDirectory(_ context.Context, t Target) (format.Source, func() error, error) {
+	source, err := store.OpenReadOnlyAs(t.Path, s.cfg.DirectoryOwner)
 	return source, func() error { return nil }, err
 }
 
 // openDirectory fails unless Add has prepared the directory, so an empty mount point stays empty.
 func (s *Service) openDirectory(_ context.Context, t Target) (format.Store, func() error, error) {
-	cfg := store.Config{Dir: t.Path, MustExist: true, IsOftenAway: true, KeepsMonthly: true, Uptime: s.cfg.Uptime, Now: s.cfg.Now}
+	cfg := store.Config{Dir: t.Path, Owner: s.cfg.DirectoryOwner, MustExist: true, IsOftenAway: true, KeepsMonthly: true, Uptime: s.cfg.Uptime, Now: s.cfg.Now}
 	if s.sharesFileSystem(t.Path) {
 		cfg.MinFreeBytes = sharedDiskReserve
 	}

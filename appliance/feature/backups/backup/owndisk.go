@@ -28,7 +28,7 @@ func (s *Service) noteOwnDisk(ctx context.Context, t Target) {
 	if t.Kind != Directory {
 		return
 	}
-	if _, err := store.OpenReadOnly(t.Path); err != nil {
+	if _, err := store.OpenReadOnlyAs(t.Path, s.cfg.DirectoryOwner); err != nil {
 		return // an empty mount point says nothing about the disk
 	}
 	isOwn := s.IsOnOwnDisk(t.Path)

@@ -43,7 +43,7 @@ func (b *fakeBox) addLimitedDisk(maxBytes int64) (Target, string) {
 			return dir, dir.Close, err
 		},
 		OpenSource: func(ctx context.Context, _ Target) (format.Source, func() error, error) {
-			return readDirectory(ctx, Target{Path: path})
+			return new(Service).readDirectory(ctx, Target{Path: path})
 		},
 	})
 	return b.add(Target{Kind: Disk, Name: "Blue"}), path

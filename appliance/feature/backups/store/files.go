@@ -162,7 +162,7 @@ func (d *Dir) syncObjects(objects []object) error {
 	var err error
 	if d.fileSystem.canSyncAll && len(objects) > maxSingleSyncs {
 		end := d.activity.Begin()
-		err = disk.SyncFileSystem(d.dir)
+		err = d.cfg.Owner.run(func() error { return disk.SyncFileSystem(d.dir) })
 		end()
 	} else {
 		err = d.syncEach(objects)

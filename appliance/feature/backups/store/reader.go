@@ -33,8 +33,11 @@ type Reader struct {
 
 // OpenReadOnly opens a backup directory, which a [Dir] may have open too. The error wraps
 // [format.ErrNoBackup] if dir is not a backup directory.
-func OpenReadOnly(dir string) (*Reader, error) {
-	r := &Reader{fs: vfs.OS{}, dir: dir}
+func OpenReadOnly(dir string) (*Reader, error) { return OpenReadOnlyAs(dir, nil) }
+
+// OpenReadOnlyAs is like [OpenReadOnly], but reads as the owner, which may be nil.
+func OpenReadOnlyAs(dir string, owner *Owner) (*Reader, error) {
+	r := &Reader{fs: ownerFS{vfs.OS{}, owner}, dir: dir}
 	_, err := r.headerNumbers()
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 		return nil, fmt.Errorf("open %s: %w", dir, format.ErrNoBackup)

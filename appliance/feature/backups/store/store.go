@@ -45,6 +45,7 @@ type Config struct {
 	// below the mount point of a missing disk.
 	MustExist bool
 	FS        vfs.FS // nil means the operating system's; only that is locked against other writers
+	Owner     *Owner // of the operating system's files; nil means the user of this process
 	// MaxBytes is the quota of disk space, and 0 means none. A quota also bounds the memory: it allows
 	// 100,000 objects plus one for each 256 KiB.
 	MaxBytes     int64
@@ -124,6 +125,10 @@ type Dir struct {
 
 // Open opens or creates a store. The error wraps [ErrBusy] while another Dir has it open.
 func Open(cfg Config) (*Dir, error) {
+	return callAs(cfg.Owner, func() (*Dir, error) { return open(cfg) })
+}
+
+func open(cfg Config) (*Dir, error) {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
@@ -136,7 +141,7 @@ func Open(cfg Config) (*Dir, error) {
 	}
 	err := d.fs.MkdirAll(path.Join(d.dir, snapshotsDir))
 	if err == nil && cfg.FS == nil {
-		d.fs = osFS{}
+		d.fs = ownerFS{osFS{}, cfg.Owner}
 		if d.fileSystem, err = inspect(d.dir); err == nil {
 			d.lock, err = lockDir(d.dir)
 		}
