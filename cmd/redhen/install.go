@@ -12,12 +12,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/frontend/api"
+	"redhen/board/container"
 	"redhen/cmd/redhen/install"
 )
 
 func (a *app) installCommand() *cobra.Command {
 	c := install.Config{}
-	var relay bool
+	var relay, hosting, noHosting bool
 	var r relayFlags
 	var cloud cloudInitFlags
 	cmd := &cobra.Command{
@@ -30,7 +31,18 @@ func (a *app) installCommand() *cobra.Command {
 				return fmt.Errorf("install: %w", err)
 			}
 			r.p2pPort = c.P2PPort
+			if hosting {
+				c.Hosting = install.HostingOn
+			} else if noHosting {
+				c.Hosting = install.HostingOff
+			}
 			switch {
+			case hosting && noHosting:
+				return &usageError{errors.New("--hosting cannot be used with --no-hosting")}
+			case relay && c.Hosting != install.HostingUnchanged:
+				return &usageError{errors.New("--hosting and --no-hosting cannot be used with --relay: a relay hosts no programs")}
+			case !hosting && cmd.Flags().Changed("hosting"):
+				return &usageError{errors.New("use --no-hosting to turn hosting off")}
 			case relay && c.HTTPAddr != "":
 				return &usageError{errors.New("--http cannot be used with --relay: a relay has no web interface")}
 			case !cloud.enabled && cloud != cloudInitFlags{}:
@@ -49,6 +61,8 @@ func (a *app) installCommand() *cobra.Command {
 	}
 	cmd.Flags().StringVar(&c.HTTPAddr, "http", "", "host:port of the web pages (default :80)")
 	cmd.Flags().IntVar(&c.P2PPort, "p2p", 0, "TCP and UDP port for the other boxes (default 4717)")
+	cmd.Flags().BoolVar(&hosting, "hosting", false, "let the box host programs, for which it runs as root; also works with the Debian package")
+	cmd.Flags().BoolVar(&noHosting, "no-hosting", false, "turn hosting off, and return the box's files to the user redhen")
 	cmd.Flags().BoolVar(&relay, "relay", false, "install a relay (see redhen relay) instead of a box")
 	cmd.Flags().BoolVar(&cloud.enabled, "cloud-init", false, "change nothing here, and print a cloud-init file that installs the relay on a new server")
 	cmd.Flags().StringVar(&cloud.programURL, "program", "", "URL from which the new server downloads redhen, for --cloud-init")
@@ -75,6 +89,7 @@ func (a *app) uninstallCommand() *cobra.Command {
 // withLocalMachine completes c with the output, the user ID and the command runner of this machine.
 func (a *app) withLocalMachine(c install.Config) install.Config {
 	c.Out, c.CallerUID = a.stdout, os.Geteuid()
+	c.CheckKernel = container.NewRuntime(container.Config{ProgramDir: install.ContainerRuntimeDir}).Check
 	c.RunCommand = func(ctx context.Context, name string, args ...string) error {
 		out, err := exec.CommandContext(ctx, name, args...).CombinedOutput()
 		if err != nil {
@@ -99,6 +114,14 @@ func explainInstallError(err error) error {
 		return newError("no-systemd", "This machine does not use systemd. Nothing was changed. Configure its init system to start redhen run.")
 	case errors.Is(err, install.ErrDebianPackageInstalled):
 		return newError("packaged", "redhen was installed as a Debian package. Nothing was changed. Use apt to install or remove it.")
+	case errors.Is(err, install.ErrNotPackagedProgram):
+		return newError("packaged", "Run this command with /usr/bin/redhen, because redhen was installed as a Debian package. Nothing was changed. If that program lacks the flag, upgrade the package.")
+	case errors.Is(err, install.ErrNoContainerRuntime):
+		return newError("cannot-host", "Install the programs that run containers first: sudo apt install crun catatonit. Nothing was changed.")
+	case errors.Is(err, install.ErrInContainer):
+		return newError("cannot-host", "A box in a container cannot host programs. Nothing was changed. Install redhen on the machine itself, or in a virtual machine.")
+	case errors.Is(err, install.ErrCannotIsolate):
+		return newError("cannot-host", "Hosting is not possible, because %v. Nothing was changed.", err)
 	case errors.Is(err, install.ErrNoAllowedCircles):
 		return newError("no-circle", "The relay has no allowed circles. Nothing was changed. Add --zone or --invite-only to admit circles by invitation, or --allow with a circle's key, which redhen doctor shows.")
 	case errors.Is(err, install.ErrNotInstalled):

@@ -30,6 +30,7 @@ import (
 	"redhen/appliance/system/update"
 	"redhen/board"
 	"redhen/board/clock"
+	"redhen/board/container"
 	"redhen/board/panel"
 	"redhen/cmd/redhen/memtrim"
 	"redhen/images/layout"
@@ -50,6 +51,7 @@ type runFlags struct {
 	p2pPort                          int
 	relays                           []string
 	noLAN, exitWithParent            bool
+	cleansUp                         bool
 	useScreenAndLED, manageWifi      bool
 	enableUpdates, isSupervisedChild bool
 	voterPromotionDelay              time.Duration
@@ -83,8 +85,10 @@ func (a *app) runCommand() *cobra.Command {
 	cmd.Flags().DurationVar(&f.alertDelay, "alarm-hour", 0, "how long a critical fault must last before an alert is sent (default 1h)")
 	cmd.Flags().StringVar(&f.fallbackIssuer, "demo-issuer", "", "OpenID Connect issuer while the circle has no web address")
 	cmd.Flags().BoolVar(&f.exitWithParent, "with-parent", false, "exit when standard input is closed")
+	cmd.Flags().BoolVar(&f.cleansUp, "clean-up", false, "run no box, and remove the containers and firewall rules that a crashed box has left")
 	cmd.Flags().MarkHidden("promote-after") // MarkHidden cannot fail, because these flags are defined above
 	cmd.Flags().MarkHidden("absence-hour")
+	cmd.Flags().MarkHidden("clean-up")
 	cmd.Flags().MarkHidden("with-parent")
 	cmd.Flags().MarkHidden("demo-issuer")
 	cmd.Flags().MarkHidden("started")
@@ -151,10 +155,14 @@ func (f runFlags) config(dir string, logOutput io.Writer) (appliance.Config, err
 	if f.p2pPort < 0 || f.p2pPort > 65535 {
 		return cfg, &usageError{fmt.Errorf("--p2p %d: invalid port", f.p2pPort)}
 	}
-	return cfg, nil
+	err = configureHosting(&cfg)
+	return cfg, err
 }
 
 func (a *app) runBox(ctx context.Context, f runFlags) error {
+	if f.cleansUp {
+		return container.CleanUp()
+	}
 	cfg, err := f.config(a.stateDir, a.stderr)
 	if err != nil {
 		return err

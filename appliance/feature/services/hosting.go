@@ -81,3 +81,8 @@ func (m *Module) ownAddrs() (addrs []netip.Addr) {
 	}
 	return addrs
 }
+
+// canTurnOnHosting reports whether "redhen install --hosting" would let this box run programs.
+func (m *Module) canTurnOnHosting() bool {
+	return m.core.Config.IsInstalled && m.core.Config.ContainerRuntimeDir == ""
+}

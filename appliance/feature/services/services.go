@@ -84,7 +84,7 @@ func (m *Module) pages() []page.Routes {
 	if m.core.IsKeyless {
 		return []page.Routes{{Templates: servicesui.Templates}} // see [core.Core.PagesWithKey]
 	}
-	pages := &servicesui.Pages{Services: m.serviceConsole()}
+	pages := &servicesui.Pages{Services: m.serviceConsole(), CanTurnOnHosting: m.canTurnOnHosting()}
 	emails := oidcui.EmailPages{Services: m.Registry, Addresses: m.serviceEmails}
 	return []page.Routes{pages.Routes(), pages.ProgramRoutes(), pages.ComposeRoutes(), oidcui.AuthorizeRoutes(m.oidcProvider), emails.Routes()}
 }

@@ -55,7 +55,10 @@ type Config struct {
 	P2PPort          int    // peer-to-peer port; 0 means 4717
 	InstallRootDir   string // directory below which the files are installed; "" means /
 	Out              io.Writer
+	Hosting          Hosting
 
+	// CheckKernel, if set, returns why the running kernel cannot isolate programs.
+	CheckKernel func() error
 	// RunCommand runs a system command and waits for it to exit.
 	RunCommand func(ctx context.Context, name string, args ...string) error
 	// CallerUID is the user ID of the caller; 0 is root.
@@ -73,9 +76,13 @@ func (c *Config) printLine(format string, args ...any) { fmt.Fprintf(c.Out, form
 
 // Install installs a box on this machine, or updates the binary of an existing installation.
 // Existing settings are preserved unless c overrides them. If systemd is not running, as in a
-// chroot, Install puts all files in place and starts nothing.
+// chroot, Install puts all files in place and starts nothing. For the box of the Debian package, it
+// only turns hosting on or off.
 func Install(ctx context.Context, c Config) error {
-	if err := c.checkCanInstall(); err != nil {
+	if c.fileExists(debianUnitPath) && c.changesOnlyHosting() {
+		return c.switchPackagedBox(ctx)
+	}
+	if err := cmp.Or(c.checkCanInstall(), c.checkCanHost()); err != nil {
 		return err
 	}
 	if err := c.writeFiles(); err != nil {
@@ -84,12 +91,17 @@ func Install(ctx context.Context, c Config) error {
 	if err := c.createUser(ctx); err != nil {
 		return err
 	}
+	if err := c.switchHosting(ctx, BinaryPath); err != nil {
+		return err
+	}
 	c.printEncryptionHint()
+	c.printUfwHint()
 	if !c.fileExists(systemdRuntimeDir) {
 		if err := c.enableUnitBySymlink(); err != nil {
 			return err
 		}
 		c.printLine("Installed. systemd is not running, so the box will start at the next boot.")
+		c.printHosting()
 		return nil
 	}
 	for _, args := range [][]string{{"daemon-reload"}, {"enable", "redhen.service"}, {"restart", "redhen.service"}} {
@@ -98,6 +110,7 @@ func Install(ctx context.Context, c Config) error {
 		}
 	}
 	c.printLine("The box is running and will start at boot. Its data is in %s.", StateDir)
+	c.printHosting()
 	return nil
 }
 
@@ -171,11 +184,7 @@ func (c *Config) copyBinary() error {
 		return fmt.Errorf("install: %w", err)
 	}
 	defer from.Close()
-	a, err := from.Stat()
-	if err != nil {
-		return fmt.Errorf("install: %w", err)
-	}
-	if b, err := os.Stat(c.rootedPath(BinaryPath)); err == nil && os.SameFile(a, b) {
+	if isSameFile(c.SourceBinaryPath, c.rootedPath(BinaryPath)) {
 		return nil
 	}
 	return writeFileAtomic(c.rootedPath(BinaryPath), from, 0o755)
@@ -246,6 +255,10 @@ func Uninstall(ctx context.Context, c Config) error {
 		return ErrDebianPackageInstalled
 	case !c.fileExists(SystemdUnitPath):
 		return ErrNotInstalled
+	}
+	c.Hosting = HostingOff
+	if err := c.switchHosting(ctx, BinaryPath); err != nil {
+		return err
 	}
 	files := []string{"/etc/systemd/system/multi-user.target.wants/redhen.service", SystemdUnitPath, SysusersPath, SettingsPath, BinaryPath}
 	if err := c.removeService(ctx, "redhen.service", files); err != nil {

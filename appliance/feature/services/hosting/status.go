@@ -39,7 +39,7 @@ type Problem string
 
 // The problems.
 const (
-	ProblemUnsupported      Problem = "unsupported"       // the box has no container runtime, because it is not flashed
+	ProblemUnsupported      Problem = "unsupported"       // the box has no container runtime, or hosting is off
 	ProblemIsolation        Problem = "isolation"         // a part of the isolation cannot be set up
 	ProblemHidden           Problem = "hidden"            // the keeper has turned the service off on this box
 	ProblemArchitecture     Problem = "architecture"      // there is no image for the box's processor

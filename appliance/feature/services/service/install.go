@@ -96,6 +96,9 @@ func (b BoxOverview) IsAllowed() bool {
 	return b.State != "not-allowed" && b.State != "declined" && b.State != "offline"
 }
 
+// IsUnanswered reports whether the keeper has neither allowed nor declined the service.
+func (b BoxOverview) IsUnanswered() bool { return b.State == "not-allowed" }
+
 // CanBeAllowed reports whether the box could host the service as asked, if its keeper agreed.
 func (b BoxOverview) CanBeAllowed() bool { return b.NeedsConsent || !b.IsAllowed() && b.Problem == "" }
 

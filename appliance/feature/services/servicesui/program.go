@@ -24,7 +24,7 @@ const hostingPath = "/hosting"
 func (p *Pages) ProgramRoutes() page.Routes {
 	const one = pagePath + "/{service}"
 	return page.Routes{
-		Cards: page.Cards{page.CardsKeeper: hostingCards, page.CardsOther: p.installations.failureCards},
+		Cards: page.Cards{page.CardsKeeper: p.hostingCards, page.CardsOther: p.installations.failureCards},
 		Authenticated: map[string]page.Handler{
 			"GET " + installPath:            p.handleInstallPage,
 			"POST " + installPath:           func(q *page.Request) error { return p.handleForm(q, service.Service{}) },
@@ -48,8 +48,8 @@ func (p *Pages) ProgramRoutes() page.Routes {
 			"POST " + one + "/command":      p.withHosted(handleCommand),
 		},
 		BoxKeeper: map[string]page.Handler{
-			"GET " + hostingPath:                 func(q *page.Request) error { return renderHosting(q, q.NewForm()) },
-			"GET " + hostingPath + "/{service}":  func(q *page.Request) error { return renderHosting(q, q.NewForm()) },
+			"GET " + hostingPath:                 func(q *page.Request) error { return p.renderHosting(q, q.NewForm()) },
+			"GET " + hostingPath + "/{service}":  func(q *page.Request) error { return p.renderHosting(q, q.NewForm()) },
 			"POST " + hostingPath + "/{service}": page.WithForm(p.handleAnswer),
 		},
 	}
@@ -204,7 +204,10 @@ func hostingOf(q *page.Request) []service.HostingOverview {
 }
 
 // hostingCards tells the keeper about each service that waits for an answer.
-func hostingCards(q *page.Request, _ status.Report) (cards []page.ActionCard) {
+func (p *Pages) hostingCards(q *page.Request, _ status.Report) (cards []page.ActionCard) {
+	if p.CanTurnOnHosting {
+		return hostingSetupCards(q)
+	}
 	for _, h := range hostingOf(q) {
 		if h.AwaitsAnswer() {
 			cards = append(cards, page.ActionCard{
@@ -217,6 +220,12 @@ func hostingCards(q *page.Request, _ status.Report) (cards []page.ActionCard) {
 	return cards
 }
 
+// hostingPage is the template data for the keeper's list of programs.
+type hostingPage struct {
+	Programs  []hostingRow
+	CanTurnOn bool // see [Pages.CanTurnOnHosting]
+}
+
 // hostingRow is the template data for one service on the keeper's pages.
 type hostingRow struct {
 	service.HostingOverview
@@ -224,7 +233,7 @@ type hostingRow struct {
 }
 
 // renderHosting asks for consent to the service that the path names, or else lists all.
-func renderHosting(q *page.Request, f *page.Form) error {
+func (p *Pages) renderHosting(q *page.Request, f *page.Form) error {
 	list, err := page.Get(q, serviceapi.ListHosting)
 	if err != nil {
 		return err
@@ -237,11 +246,13 @@ func renderHosting(q *page.Request, f *page.Form) error {
 			managers[i] = cmp.Or(names[id], managers[i])
 		}
 		row := hostingRow{h, q.Translator.JoinList(managers), settingtext.FormatMiB(h.MemoryMiB), settingtext.FormatMiB(h.DiskMiB)}
-		if rows = append(rows, row); h.Name == q.R.PathValue("service") {
+		rows = append(rows, row)
+		if h.Name == q.R.PathValue("service") && !p.CanTurnOnHosting {
 			return q.Render("hosting-consent", page.Page{Title: q.Translate("hosting.ask", "service", h.Name), ActiveTab: "more", Form: f, Body: row})
 		}
 	}
-	return q.Render("hosting", page.Page{Title: q.Translate("hosting.title"), ActiveTab: "more", Form: f, Body: rows, ExtraStylesheet: "programs.css"})
+	body := hostingPage{Programs: rows, CanTurnOn: p.CanTurnOnHosting}
+	return q.Render("hosting", page.Page{Title: q.Translate("hosting.title"), ActiveTab: "more", Form: f, Body: body, ExtraStylesheet: "programs.css"})
 }
 
 func (p *Pages) handleAnswer(q *page.Request, f *page.Form) (err error) {
@@ -254,7 +265,7 @@ func (p *Pages) handleAnswer(q *page.Request, f *page.Form) (err error) {
 		err = page.Run(q, serviceapi.AllowHosting, serviceapi.AllowHostingRequest{Service: name, MemoryMiB: memory, DiskMiB: disk})
 	}
 	if err != nil {
-		return q.RenderFormError(f, err, func(f *page.Form) error { return renderHosting(q, f) }, "password")
+		return q.RenderFormError(f, err, func(f *page.Form) error { return p.renderHosting(q, f) }, "password")
 	}
 	next := hostingPath
 	if _, err := p.Services.Lookup(q.UserSession.Account, name); err == nil {

@@ -32,6 +32,8 @@ const (
 // Pages serves the Services page.
 type Pages struct {
 	Services service.Console
+	// CanTurnOnHosting means that the box is installed on a Linux server, and that hosting is off.
+	CanTurnOnHosting bool
 
 	installations installations
 }

@@ -1,0 +1,56 @@
+//go:build long && linux
+
+package install
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"redhen/board/disk/fscrypt"
+	"redhen/board/disk/fscrypt/fscrypttest"
+	"redhen/provision/testtier/testkit"
+)
+
+// owners returns the different owners of the files below a path of the machine.
+func (m *fakeMachine) owners(path string) string {
+	out, err := exec.Command("sh", "-c", `find -H "$0" -printf '%U:%G\n' | sort -u`, m.rootedPath(path)).Output()
+	testkit.Must(m.t, err)
+	return strings.Join(strings.Fields(string(out)), " ")
+}
+
+// The state directory is a link to another disk, and has locked files and a link that leads outside.
+func TestInstall_ReturnsAllFilesWhenHostingEnds(t *testing.T) {
+	for name, end := range map[string]func(*fakeMachine){
+		"turned off":  func(m *fakeMachine) { m.install(HostingOff) },
+		"uninstalled": func(m *fakeMachine) { testkit.Must(m.t, Uninstall(m.t.Context(), m.Config)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			m, volume := newHostingMachine(t), fscrypttest.Mount(t, 32<<20, "-O", "encrypt")
+			m.writeFile("/var/lib/other", "")
+			testkit.Must(t, os.Symlink(volume.Dir, m.rootedPath(StateDir)))
+			testkit.Must(t, os.Chown(volume.Dir, 991, 992))
+			m.writeFile(StateDir+"/programs/redhen-9999999999", "written by the user redhen")
+			m.install(HostingOn)
+			if got := m.owners(StateDir); got != "0:0" || !m.isMissing(StateDir+"/programs") {
+				t.Errorf("root runs from a directory of %s, or with the user's executable", got)
+			}
+
+			encrypted := filepath.Join(volume.Dir, "encrypted")
+			testkit.Must(t, os.Mkdir(encrypted, 0o700))
+			testkit.Must(t, fscrypt.Kernel{}.Encrypt(encrypted, fscrypt.Key{1}))
+			m.writeFile(StateDir+"/encrypted/chunks/00/a", "a photo")
+			testkit.Must(t, fscrypt.Kernel{}.Lock(encrypted))
+			testkit.Must(t, os.Symlink(m.rootedPath("/var/lib/other"), filepath.Join(volume.Dir, "link")))
+			end(m)
+			if got := m.owners(StateDir); got != "991:992" || !m.isMissing(HostingPath) {
+				t.Errorf("the files belong to %s, or hosting is still on", got)
+			}
+			if got := m.owners("/var/lib/other"); got != "0:0" {
+				t.Errorf("a file outside belongs to %s", got)
+			}
+		})
+	}
+}
