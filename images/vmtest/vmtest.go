@@ -54,6 +54,8 @@ type Config struct {
 	// Interactive is for a PC that a person uses. The machine uses KVM if that works on the host, and its
 	// clock follows the host's clock even on a busy host.
 	Interactive bool
+	// UsesHostClock makes the clock of an emulated PC follow the host's clock even on a busy host.
+	UsesHostClock bool
 	// PiBoot makes the machine a Raspberry Pi, as far as QEMU emulates one. QEMU boots the kernel
 	// directly, because the Raspberry Pi firmware is not available.
 	PiBoot *PiBootConfig
@@ -272,9 +274,9 @@ func (m *Machine) boardArgs() ([]string, error) {
 	if m.Board.Arch() == "arm64" {
 		return append(disk, "-accel", "tcg,thread=multi", "-M", "virt", "-cpu", "cortex-a72", "-smp", "2", "-bios", cmp.Or(m.FirmwarePath, arm64FirmwarePath)), nil
 	}
-	if !m.Interactive {
+	if !m.Interactive && !m.UsesHostClock {
 		disk = append(disk, QEMUClockArgs()...)
-	} else if canUseKVM() {
+	} else if m.Interactive && canUseKVM() {
 		disk = append(disk, "-accel", "kvm") // QEMU takes the first accelerator that works
 	}
 	disk = append(disk, "-accel", "tcg,thread=single", "-cpu", "max", "-smp", "1", "-device", "i6300esb", "-watchdog-action", "reset")

@@ -41,16 +41,21 @@ func flashImage(t *testing.T, board layout.Board) string {
 	return path
 }
 
-// flashBox writes a card, and boots an emulated box with 1 GB of memory from it.
-func (h *house) flashBox(board layout.Board, image string) {
-	t, dir := h.t, h.t.TempDir()
+// connectVirtualMachine gives the house the TAP device "box", and a DHCP server.
+func (h *house) connectVirtualMachine() {
+	t := h.t
 	h.runHere("ip -n @ link add switch up type bridge forward_delay 0", "ip -n @ tuntap add box mode tap",
 		"ip -n @ link set eth0 master switch", "ip -n @ link set box master switch up")
 	dhcp := exec.CommandContext(t.Context(), testtier.RequireTool(t, "dnsmasq"), "--no-daemon", "--conf-file=/dev/null", "--except-interface=lo", "--bind-interfaces",
 		"--interface="+h.keeper, "--dhcp-range="+h.ip()+","+h.ip()+",12h", "--dhcp-authoritative", "--leasefile-ro")
 	must(t, dhcp.Start())
 	t.Cleanup(func() { dhcp.Wait() }) // the end of the test's context has killed it
+}
 
+// flashBox writes a card, and boots an emulated box with 1 GB of memory from it.
+func (h *house) flashBox(board layout.Board, image string) {
+	t, dir := h.t, h.t.TempDir()
+	h.connectVirtualMachine()
 	must(t, vmtest.WriteCardImage(image, dir+"/card", 4<<30))
 	f, err := os.OpenFile(dir+"/card", os.O_RDWR, 0)
 	must(t, err)
