@@ -206,7 +206,10 @@ func readVariables(file string) (map[string]string, error) {
 func (a *app) imageProgress() func(serviceapi.ProgramProgress) {
 	reportedAt := time.Now()
 	return func(p serviceapi.ProgramProgress) {
-		if !a.jsonOutput && time.Since(reportedAt) >= importProgressInterval {
+		if !a.jsonOutput && p.IsWaiting {
+			reportedAt = time.Now()
+			fmt.Fprintln(a.stderr, "The box cannot reach the registry or the other houses. It keeps trying.")
+		} else if !a.jsonOutput && time.Since(reportedAt) >= importProgressInterval {
 			reportedAt = time.Now()
 			fmt.Fprintf(a.stderr, "%d of %d MB of the image stored.\n", p.DoneBytes/1e6, p.TotalBytes/1e6)
 		}

@@ -12,6 +12,7 @@ import (
 	"redhen/appliance/account/audit"
 	"redhen/appliance/feature/files/export"
 	"redhen/appliance/feature/services/hosting"
+	"redhen/appliance/feature/services/image"
 	"redhen/appliance/feature/services/program"
 	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/serviceapi"
@@ -89,17 +90,20 @@ func (p Programs) prepare(ctx context.Context, by api.Caller, in serviceapi.Prog
 }
 
 // job returns the work that applies a change to the named service, and reports its progress.
-func (p Programs) job(user manager, name string, apply func(context.Context, func(done, total int64)) error) programJob {
+func (p Programs) job(user manager, name string, apply func(context.Context, func(image.Progress)) error) programJob {
 	return func(ctx context.Context, onProgress func(serviceapi.ProgramProgress)) (line serviceapi.ProgramProgress, _ error) {
 		var reportedAt time.Time
 		before, _ := p.Services.Console.ByName(name) // zero for a new service
-		err := apply(ctx, func(done, total int64) {
-			isNews := done != line.DoneBytes && (done == total || time.Since(reportedAt) >= progressInterval)
-			if line.DoneBytes, line.TotalBytes = done, total; isNews {
+		err := apply(ctx, func(now image.Progress) {
+			isDue := now.DoneBytes == now.TotalBytes || time.Since(reportedAt) >= progressInterval
+			isNews := now.IsWaiting || line.IsWaiting || (isDue && now.DoneBytes != line.DoneBytes)
+			line = serviceapi.ProgramProgress{DoneBytes: now.DoneBytes, TotalBytes: now.TotalBytes, IsWaiting: now.IsWaiting}
+			if isNews {
 				reportedAt = time.Now()
 				onProgress(line)
 			}
 		})
+		line.IsWaiting = false
 		if user.audit.RecordCommand(err, user.id, audit.ProgramChanged, name); err != nil {
 			return line, err
 		}

@@ -56,9 +56,12 @@ type Options struct {
 	HasRoom func(bytes int64) bool
 	// MaxBytes lowers [MaxStoredBytes]. The limit on the unpacked size shrinks in proportion.
 	MaxBytes int64
+	// Layers keeps the layers from a registry for another attempt, which may have another store.
+	Layers LayerCache
 
-	isLocal    func(netip.AddrPort) bool // replaces isLocalAddr in tests
-	retryDelay time.Duration             // replaces firstRetryDelay in tests
+	isLocal     func(netip.AddrPort) bool // replaces isLocalAddr in tests
+	retryDelay  time.Duration             // replaces firstRetryDelay in tests
+	outageDelay time.Duration             // replaces defaultOutageDelay in tests
 }
 
 func (o Options) maxBytes() int64 {

@@ -31,7 +31,7 @@ import (
 	"redhen/appliance/i18n"
 )
 
-var keeper = Options{AllowsLocalRegistry: true, retryDelay: time.Millisecond}
+var keeper = Options{AllowsLocalRegistry: true, retryDelay: time.Millisecond, outageDelay: time.Millisecond}
 
 func build(t testing.TB, arch string, contents ...string) imagetest.Image {
 	var layers [][]byte
@@ -108,7 +108,7 @@ func TestPull_StoresBothArchitecturesAndFetchesEachLayerOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	var done, total int64
-	if err := source.Save(t.Context(), store, func(d, n int64) { done, total = d, n }); err != nil || done != total || done == 0 {
+	if err := source.Save(t.Context(), store, func(p Progress) { done, total = p.DoneBytes, p.TotalBytes }); err != nil || done != total || done == 0 {
 		t.Fatalf("Save: %v, after %d of %d bytes", err, done, total)
 	}
 	info := source.Info()
@@ -146,7 +146,7 @@ func TestPull_ExplainsFailuresAndKeepsNoImage(t *testing.T) {
 		{"/manifests/1", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "<html>") }, "image.damaged"},
 		{layerDigest.Hex, status(503), "image.failing"},
 		{layerDigest.Hex, func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "other") }, "image.damaged"},
-		{layerDigest.Hex, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, "image.unreachable"},
+		{"/manifests/1", func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, "image.unreachable"},
 	} {
 		r := imagetest.NewRegistry(t, func(next http.Handler) http.Handler {
 			return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
@@ -340,10 +340,10 @@ func (s *outageStore) Put(ctx context.Context, name string, body io.Reader, meta
 	return s.Store.Put(ctx, name, body, meta)
 }
 
-func TestImport_OutlastsAShortOutage(t *testing.T) {
+func TestImport_OutlastsAnOutage(t *testing.T) {
 	archive := imagetest.Archive(t, build(t, "amd64", "x"))
 	synctest.Test(t, func(t *testing.T) {
-		for outage, want := range map[time.Duration]error{time.Minute: nil, time.Hour: objects.ErrUnavailable} {
+		for outage, want := range map[time.Duration]error{time.Minute: nil, 5 * time.Hour: nil, 7 * time.Hour: objects.ErrUnavailable} {
 			if _, err := importBytes(t, &outageStore{Store: objectstest.New(), outage: outage}, archive, Options{}); !errors.Is(err, want) {
 				t.Errorf("with an outage of %v: %v, want %v", outage, err, want)
 			}

@@ -81,7 +81,7 @@ func Resolve(ctx context.Context, reference string, o Options) (*Source, error) 
 	if err != nil {
 		return nil, err
 	}
-	s := &Source{origin: r, maxBytes: o.maxBytes(), image: record{}}
+	s := &Source{origin: r, maxBytes: o.maxBytes(), image: record{}, layers: o.Layers, outageDelay: o.outageDelay}
 	if err := s.addManifest(ctx, top); err != nil {
 		return nil, err
 	}

@@ -18,10 +18,8 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"redhen/appliance/feature/services/objects"
 	"redhen/appliance/i18n"
 	"redhen/provision/fastsha256"
-	"redhen/provision/sleep"
 )
 
 // maxManifests limits the manifests and indexes that are read for one image.
@@ -59,7 +57,9 @@ type manifest struct {
 // caller must close it.
 type Source struct {
 	origin
-	maxBytes int64
+	maxBytes    int64
+	layers      LayerCache
+	outageDelay time.Duration // zero means defaultOutageDelay
 
 	digest        string
 	totalBytes    int64 // of all blobs
@@ -193,24 +193,26 @@ func (s *Source) finish(digest string) error {
 // Info describes the image. UnpackedBytes and Files are zero until Save has succeeded.
 func (s *Source) Info() Info { return s.image.info(s.digest) }
 
-// Save copies the image to a store, except for the layers that the store has. It may be called once.
-// It passes the bytes that are stored, and their total, to progress, which may be nil. After a
-// failure, the complete layers stay for the next attempt until [Prune] deletes them.
-func (s *Source) Save(ctx context.Context, store Store, progress func(done, total int64)) error {
+// Progress describes a call of [Source.Save] that has not returned yet.
+type Progress struct {
+	DoneBytes, TotalBytes int64
+	// IsWaiting says that the registry or the other houses cannot be reached at the moment.
+	IsWaiting bool
+}
+
+// Save copies the image to a store, except for the layers that the store has. It may be called once,
+// and progress may be nil. It waits for a registry or a store that cannot be reached, until six hours
+// have passed in all. After a failure, the complete layers stay for the next attempt until [Prune]
+// deletes them.
+func (s *Source) Save(ctx context.Context, store Store, progress func(Progress)) error {
 	ctx, cancel := context.WithTimeout(ctx, maxPullTime)
 	defer cancel()
-	if err := s.image.write(ctx, store, pendingPrefix+strings.TrimPrefix(s.digest, "sha256:")); err != nil {
+	o := outageWaiter{delay: cmp.Or(s.outageDelay, defaultOutageDelay), total: s.totalBytes, progress: progress}
+	pendingName := pendingPrefix + strings.TrimPrefix(s.digest, "sha256:")
+	if err := o.repeat(ctx, func() error { return s.image.write(ctx, store, pendingName) }); err != nil {
 		return err
 	}
-	err := outlastOutage(ctx, func() error {
-		var done int64
-		return s.copyBlobs(ctx, store, func(n int64) {
-			if done += n; progress != nil {
-				progress(done, s.totalBytes)
-			}
-		})
-	})
-	if err != nil {
+	if err := o.repeat(ctx, func() error { return s.copyBlobs(ctx, store, &o) }); err != nil {
 		return err
 	}
 	for _, v := range s.image {
@@ -218,21 +220,10 @@ func (s *Source) Save(ctx context.Context, store Store, progress func(done, tota
 			return err
 		}
 	}
-	return outlastOutage(ctx, func() error { return s.image.write(ctx, store, recordName(s.digest)) })
+	return o.repeat(ctx, func() error { return s.image.write(ctx, store, recordName(s.digest)) })
 }
 
-// outlastOutage repeats a write for about two minutes while the store is unavailable. Copying an
-// image can take an hour, and home lines drop out for seconds.
-func outlastOutage(ctx context.Context, write func() error) error {
-	const retries, delay = 12, 10 * time.Second
-	err := write()
-	for i := 0; i < retries && errors.Is(err, objects.ErrUnavailable) && sleep.For(ctx, delay) == nil; i++ {
-		err = write()
-	}
-	return err
-}
-
-func (s *Source) copyBlobs(ctx context.Context, store Store, report func(int64)) error {
+func (s *Source) copyBlobs(ctx context.Context, store Store, o *outageWaiter) error {
 	isStored := map[string]bool{}
 	for e, err := range store.List(ctx, blobPrefix, "") {
 		if err != nil {
@@ -240,25 +231,44 @@ func (s *Source) copyBlobs(ctx context.Context, store Store, report func(int64))
 		}
 		isStored[e.Name] = true
 	}
-	for _, blob := range s.image.blobs() {
-		if isStored[blobName(blob.Digest)] {
-			report(blob.Size)
-		} else if err := s.copyBlob(ctx, store, blob, report); err != nil {
+	missing := slices.DeleteFunc(s.image.blobs(), func(blob v1.Descriptor) bool { return isStored[blobName(blob.Digest)] })
+	o.done = s.totalBytes
+	for _, blob := range missing {
+		o.done -= blob.Size
+	}
+	for _, blob := range missing {
+		if err := s.copyBlob(ctx, store, blob, o.advance); err != nil {
 			return err
 		}
 	}
+	o.advance(0) // the store may have had everything
 	return nil
 }
 
+// copyBlob prefers the layer cache to the origin, and adds what it downloads to the cache.
 func (s *Source) copyBlob(ctx context.Context, store Store, blob v1.Descriptor, report func(int64)) error {
+	if cached := s.layers.open(blob); cached != nil {
+		defer cached.Close()
+		return putBlob(ctx, store, blob, cached, report)
+	}
 	r, err := s.open(ctx, blob)
 	if err != nil {
 		return cmp.Or(ctx.Err(), damaged(err))
 	}
 	defer r.Close()
-	v := newVerifier(r, blob)
+	download := s.layers.create(blob, s.totalBytes)
+	defer download.discard()
+	if err := putBlob(ctx, store, blob, io.TeeReader(r, download), report); err != nil {
+		return err
+	}
+	download.keep()
+	return nil
+}
+
+func putBlob(ctx context.Context, store Store, blob v1.Descriptor, content io.Reader, report func(int64)) error {
+	v := newVerifier(content, blob)
 	v.report = report
-	err = store.Put(ctx, blobName(blob.Digest), v, nil)
+	err := store.Put(ctx, blobName(blob.Digest), v, nil)
 	return cmp.Or(v.failure, err)
 }
 

@@ -8,6 +8,7 @@ import (
 	"io"
 	"maps"
 	"net/url"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -18,6 +19,7 @@ import (
 	"redhen/appliance/feature/services/settingtext"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
+	"redhen/provision/statedir"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -129,6 +131,7 @@ func (c *Change) findImage(ctx context.Context) (err error) {
 	}
 	defer end()
 	o := image.Options{Login: image.Login{Name: r.RegistryLogin, Password: r.RegistryPassword}, AllowsLocalRegistry: r.IsKeeper, HasRoom: m.cfg.HasRoom}
+	o.Layers = c.layerCache()
 	if r.Archive != nil {
 		r.Image = strings.ToValidUTF8(fmt.Sprintf("%.60s", cmp.Or(strings.Join(strings.Fields(r.Image), " "), "archive")), "?")
 		c.source, err = image.Receive(ctx, r.Archive, m.cfg.TempDir, o)
@@ -136,6 +139,19 @@ func (c *Change) findImage(ctx context.Context) (err error) {
 		c.source, err = image.Resolve(ctx, r.Image, o)
 	}
 	return err
+}
+
+// layerCache returns where an installation keeps its layers for another attempt. An update has none,
+// because the store of its service outlasts a failure.
+func (c *Change) layerCache() image.LayerCache {
+	if c.request.IsUpdate {
+		return image.LayerCache{}
+	}
+	return c.manager.layerCache(string(c.request.User) + "/" + c.request.Service)
+}
+
+func (m *Manager) layerCache(owner string) image.LayerCache {
+	return image.LayerCache{Dir: filepath.Join(m.cfg.TempDir, statedir.ServicesDir), Owner: owner, HasRoom: m.cfg.HasRoom}
 }
 
 // checkProgram checks the program that would result, with or without its new image.
@@ -254,8 +270,9 @@ func suggestPort(exposed []int) int {
 }
 
 // Apply stores the image and changes the service. It passes the stored bytes of the image and their
-// total to progress. After a failure, the service is as it was, or does not exist if it was new.
-func (c *Change) Apply(ctx context.Context, progress func(done, total int64)) (err error) {
+// total to progress. After a failure, the service is as it was, or does not exist if it was new. The
+// layers that were downloaded stay for a day.
+func (c *Change) Apply(ctx context.Context, progress func(image.Progress)) (err error) {
 	m, r := c.manager, c.request
 	if c.source != nil {
 		defer c.source.Close()
@@ -265,6 +282,13 @@ func (c *Change) Apply(ctx context.Context, progress func(done, total int64)) (e
 		}
 		defer end()
 	}
+	defer func() {
+		if err == nil {
+			c.layerCache().Clear()
+		} else {
+			c.layerCache().Renew()
+		}
+	}()
 	s, err := m.cfg.Services.Lookup(r.User, r.Service)
 	if err != nil && !r.IsUpdate {
 		createCtx, cancel := uninterruptible(ctx)

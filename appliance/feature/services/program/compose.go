@@ -12,6 +12,7 @@ import (
 
 	"redhen/appliance/feature/services/compose"
 	"redhen/appliance/feature/services/hosting"
+	"redhen/appliance/feature/services/image"
 	"redhen/appliance/feature/services/service"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
@@ -172,7 +173,7 @@ func mostFreeMemory(statuses []hosting.BoxStatus) (most int) {
 // Apply stores the images and the uploaded data, and changes the service. It passes the stored bytes
 // of the images and their total to progress. After a failure, the service is as it was or does not
 // exist, and the upload can be used again.
-func (c *ComposeChange) Apply(ctx context.Context, progress func(done, total int64)) error {
+func (c *ComposeChange) Apply(ctx context.Context, progress func(image.Progress)) error {
 	end, err := c.manager.beginTransfer(c.request.User)
 	if err == nil {
 		defer end()
@@ -186,7 +187,7 @@ func (c *ComposeChange) Apply(ctx context.Context, progress func(done, total int
 	return nil
 }
 
-func (c *ComposeChange) apply(ctx context.Context, progress func(done, total int64)) error {
+func (c *ComposeChange) apply(ctx context.Context, progress func(image.Progress)) error {
 	seeds := slices.DeleteFunc(slices.Clone(c.plan.Folders), func(f compose.Folder) bool { return !c.draft.files.HasData(f) })
 	// An installed program waits for its new data, or else it would start with empty folders.
 	seedsLater := c.request.IsUpdate && len(seeds) > 0

@@ -74,7 +74,7 @@ func (c *ComposeChange) findImage(ctx context.Context, use compose.ImageUse, all
 	if isLocal {
 		return nil, i18n.NewError("compose.problem.local-image", "image", use.Name)
 	}
-	o := image.Options{Login: c.loginFor(use, all), AllowsLocalRegistry: c.request.IsKeeper}
+	o := image.Options{Login: c.loginFor(use, all), AllowsLocalRegistry: c.request.IsKeeper, Layers: c.base.layerCache()}
 	source, err := image.Resolve(ctx, use.Name, o)
 	return newFoundImage("registry", source, err)
 }
@@ -112,7 +112,7 @@ func (c *ComposeChange) describeImages() map[string]compose.Image {
 }
 
 // saveImages stores each new image once, and reports the progress of all together.
-func (c *ComposeChange) saveImages(ctx context.Context, s service.Service, progress func(done, total int64)) error {
+func (c *ComposeChange) saveImages(ctx context.Context, s service.Service, progress func(image.Progress)) error {
 	var sources []*image.Source
 	var saved, total int64
 	for _, container := range c.plan.Program.Containers() {
@@ -122,7 +122,9 @@ func (c *ComposeChange) saveImages(ctx context.Context, s service.Service, progr
 		}
 	}
 	for _, source := range sources {
-		err := source.Save(ctx, c.manager.store(s), func(done, _ int64) { progress(saved+done, total) })
+		err := source.Save(ctx, c.manager.store(s), func(p image.Progress) {
+			progress(image.Progress{DoneBytes: saved + p.DoneBytes, TotalBytes: total, IsWaiting: p.IsWaiting})
+		})
 		if err != nil {
 			return err
 		}

@@ -55,10 +55,11 @@ type UploadProgramRequest struct {
 
 // ProgramProgress is one line of the response to an installation or an update.
 type ProgramProgress struct {
-	DoneBytes  int64             `json:"done"`             // of the image
-	TotalBytes int64             `json:"total"`            // of the image, as it is stored
-	Result     *service.Overview `json:"result,omitempty"` // set in the last line after a success
-	Error      *api.Error        `json:"error,omitempty"`  // set in the last line after a failure
+	DoneBytes  int64             `json:"done"`              // of the image
+	TotalBytes int64             `json:"total"`             // of the image, as it is stored
+	IsWaiting  bool              `json:"waiting,omitempty"` // the box cannot reach the registry or the other houses, and keeps trying
+	Result     *service.Overview `json:"result,omitempty"`  // set in the last line after a success
+	Error      *api.Error        `json:"error,omitempty"`   // set in the last line after a failure
 }
 
 // FinalStatus implements [api.ProgressLine].
