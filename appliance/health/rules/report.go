@@ -95,6 +95,8 @@ type Facts struct {
 	// DownServices and UnsavedServices are collected only for alerts and for requested reports,
 	// because that takes a request to every box.
 	DownServices, UnsavedServices []string
+	// Programs lists the hosted programs that have a lasting problem.
+	Programs []facts.Program
 	// Bursts is collected only for alerts. The home page has its own card for them.
 	Bursts []facts.Burst
 	// StoppedDevices is collected only for alerts, for the same reason.

@@ -101,7 +101,7 @@ func (r faultRule) toFault(tr *i18n.Translator, f finding) status.Fault {
 // faultRules returns the rules for all faults that redhen detects. Among rules of the same
 // severity, earlier ones take precedence.
 func faultRules() []faultRule {
-	return withDepartureRule(slices.Concat(criticalRules(), hardwareCriticalRules(), warningRules(), publicNameRules(), backupRules(), hardwareWarningRules(), infoRules(), hardwareInfoRules()))
+	return withDepartureRule(slices.Concat(criticalRules(), hardwareCriticalRules(), warningRules(), publicNameRules(), programRules(), backupRules(), hardwareWarningRules(), infoRules(), hardwareInfoRules()))
 }
 
 func criticalRules() []faultRule {

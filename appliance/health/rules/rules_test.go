@@ -415,11 +415,23 @@ func publicNameScenarios() map[status.FaultCode]rules.Facts {
 	serviceDown.Circle.Spaces[1].Name, serviceDown.DownServices = "wiki", []string{"wiki"}
 	serviceUnsaved := serviceDown
 	serviceUnsaved.DownServices, serviceUnsaved.UnsavedServices = nil, []string{"wiki"}
+	withProgram := func(p facts.Program) rules.Facts {
+		f := healthtest.HealthyFacts(3)
+		p.Name = "wiki"
+		f.Circle.Spaces[1].Name = p.Name
+		f.Programs = []facts.Program{p}
+		return f
+	}
 	burst := healthtest.HealthyFacts(3)
 	burst.Bursts = []facts.Burst{{SpaceName: burst.Circle.Spaces[1].Name, Start: healthtest.Noon, FileCount: 2000}}
 	stopped := healthtest.HealthyFacts(3)
 	stopped.StoppedDevices = []facts.StoppedDevice{{Name: "My phone", OwnerLogin: stopped.Circle.Spaces[1].Name, Since: healthtest.Noon}}
 	return map[status.FaultCode]rules.Facts{
+		status.CodeProgramNearlyFull: withProgram(facts.Program{IsNearlyFull: true}),
+		status.CodeContainerFailing:  withProgram(facts.Program{FailingContainers: []string{"db"}, HasSeveralContainers: true}),
+		status.CodeProgramNoStandby:  withProgram(facts.Program{LacksStandby: true}),
+		status.CodeProgramOneHouse:   withProgram(facts.Program{IsBoundToOneHouse: true}),
+
 		status.CodeDeviceStopped:    stopped,
 		status.CodeManyFilesChanged: burst,
 		status.CodeServiceUnsaved:   serviceUnsaved,

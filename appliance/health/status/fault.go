@@ -223,5 +223,9 @@ const (
 	CodeNoCertificate         FaultCode = "no-certificate"
 	CodeServiceDown           FaultCode = "service-down"
 	CodeServiceUnsaved        FaultCode = "service-unsaved"
+	CodeProgramNearlyFull     FaultCode = "program-nearly-full"
+	CodeContainerFailing      FaultCode = "container-failing"
+	CodeProgramNoStandby      FaultCode = "program-no-standby"
+	CodeProgramOneHouse       FaultCode = "program-one-house"
 	CodeRelayNearLimit        FaultCode = "relay-limit"
 )

@@ -179,6 +179,7 @@ func (e *execution) newPod(ctx context.Context) (*pod, error) {
 		return e.cfg.Machine.Runtime.Start(e.copy.data, e.network, spec)
 	}
 	p := newPod(members, run, e.output, e.needsInit)
+	p.failures = &e.failures
 	keepsFiles := e.recordStart()
 	for _, m := range members {
 		m.spec.KeepsChanges = keepsFiles[m.Name]

@@ -37,6 +37,7 @@ type pod struct {
 	log     *logBuffer
 	// needsInit has the images whose first process does not reap orphans. The pod adds to it.
 	needsInit map[string]bool
+	failures  *failureLog // to which the pod adds
 
 	exits     chan memberExit // has room for an exit of each member
 	wake      chan struct{}   // receives when a member has become healthy
@@ -84,6 +85,7 @@ func newPod(members []*member, run func(container.Spec) (Container, error), log 
 		run:       run,
 		log:       log,
 		needsInit: needsInit,
+		failures:  &failureLog{},
 		exits:     make(chan memberExit, len(members)),
 		wake:      make(chan struct{}, 1),
 		startLock: make(chan struct{}, 1),
@@ -277,6 +279,9 @@ func (p *pod) handleExit(exit memberExit) error {
 	if m.isReplaced {
 		m.isReplaced, m.lastErr, m.restartAt = false, nil, time.Now()
 		return nil
+	}
+	if exit.err != nil || m.isMain() { // any other container may be a job that has completed
+		p.failures.record(m.Name)
 	}
 	if len(p.members) == 1 {
 		return cause

@@ -128,6 +128,10 @@ type BoxStatus struct {
 	RemovedFolders []string `json:"removed_folders,omitempty"`
 	// IsFailing says that the program has failed with its present settings, and has not worked since.
 	IsFailing bool `json:"failing,omitempty"`
+	// FailingContainers names the containers that keep failing at this box, that have failed and stay
+	// stopped, or that do not become healthy. A container that has exited with 0 has not failed, unless it
+	// is the main one.
+	FailingContainers []string `json:"failing_containers,omitempty"`
 
 	// The remaining fields are set while the box runs the program, or cannot save its last changes.
 

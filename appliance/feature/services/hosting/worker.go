@@ -58,6 +58,7 @@ type worker struct {
 	// lastFailureIsFolder says that the last start to fail could not fill a new data folder. It stays set
 	// during the next start, because the reply to the report of that failure can still arrive then.
 	lastFailureIsFolder atomic.Bool
+	failures            failureLog // since the last change of the settings
 
 	copyLock  chan struct{} // filled by standBy while it prepares, and by execute
 	copy      workingCopy
@@ -90,6 +91,7 @@ func newWorker(shutdown context.Context, cfg *Config, t target, output *logBuffe
 
 func (w *worker) setTarget(t target) {
 	if old := w.target.Swap(&t); !old.isSameAs(t) {
+		w.failures.clear()
 		sleep.Wake(w.prepareAgain)
 	}
 	sleep.Wake(w.circleChanged)
@@ -247,6 +249,7 @@ func (w *worker) currentStatus() BoxStatus {
 	if w.program != nil {
 		status.Containers = w.program.statuses()
 	}
+	status.FailingContainers = w.failingContainers()
 	if w.program != nil && status.State == StateStarting {
 		status.OtherPorts = w.otherPorts()
 	}

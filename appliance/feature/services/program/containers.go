@@ -55,6 +55,12 @@ func describeContainerStates(tr *i18n.Translator, s hosting.BoxStatus) (waiting,
 			warnings = append(warnings, tr.Translate(key, "name", c.Name)+" "+describeProblem(tr, c.Problem, 0))
 		}
 	}
+	for _, name := range s.FailingContainers { // it may be running at this moment
+		isDescribed := slices.ContainsFunc(s.Containers, func(c hosting.ContainerStatus) bool { return c.Name == name })
+		if s.State == hosting.StateRunning && !isDescribed {
+			warnings = append(warnings, tr.Translate("program.warning.crashing", "name", name))
+		}
+	}
 	return waiting, warnings
 }
 

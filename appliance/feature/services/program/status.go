@@ -175,6 +175,9 @@ func warnings(tr *i18n.Translator, s hosting.BoxStatus) (list []string) {
 	}
 	if s.IsDiskFull {
 		list = append(list, describeProblem(tr, hosting.ProblemVolumeFull, 0))
+	} else if usesAtLeast(s, roomyPercent) {
+		limit := settingtext.FormatMiB(s.Allowed.DiskMiB)
+		list = append(list, tr.Translate("program.warning.nearly-full", "used", settingtext.FormatMiB(int(s.UsedBytes>>20)), "limit", limit))
 	}
 	if s.BytesOutsideVolumes >= minBytesOutsideVolumes && len(s.UnsavedFolders) == 0 {
 		list = append(list, tr.Translate("program.warning.outside", "size", tr.FormatBytes(s.BytesOutsideVolumes)))
