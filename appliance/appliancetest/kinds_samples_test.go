@@ -28,6 +28,7 @@ import (
 	"redhen/appliance/feature/buckets/bucketstest"
 	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/feature/services/email"
+	"redhen/appliance/feature/services/hosting"
 	"redhen/appliance/feature/services/oidc"
 	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/servicestest"
@@ -252,15 +253,26 @@ func (o *sampleOwner) createContent(k *datakind.Kind, s *kindSample) bool {
 
 // installProgram creates a hosted service with data.
 func (o *sampleOwner) installProgram(s *kindSample) {
-	h := servicestest.CreateHostedRecords(o.t, o.box, o.id, o.login+"-forum", circlestate.Variable{Name: "MODE", Value: "open"})
-	o.noteWrite(nil, errors.Join(h.Put(h.Store(o.box), "sample", o.body()), h.SaveSnapshot(h.Store(o.box), s.trace)))
+	h := servicestest.CreateHostedRecords(o.t, o.box, o.id, o.login+"-forum", servicestest.SecretVariable("SALT", "replaced"))
+	saved := *appliancetest.SpaceRecord(o.t, o.box, h.ID).Program()
+	label := hosting.EncodeLabel(saved, "")
+	must(o.t, h.Install(o.box, circlestate.Variable{Name: "MODE", Value: "open"}, servicestest.SecretVariable("SALT", "current")))
+	o.noteWrite(nil, errors.Join(h.Put(h.Store(o.box), "sample", o.body()), h.SaveLabelledSnapshot(h.Store(o.box), s.trace, label)))
+	canGoBack := func(b *appliancetest.Box) bool {
+		now, err := servicesOf(b).ByName(h.Name)
+		if err != nil {
+			return false
+		}
+		earlier, _ := servicesOf(b).EarlierSecrets(now, saved)
+		return earlier.Values()["SALT"] == "replaced"
+	}
 	s.ref = circlestate.CredentialRef{Kind: circlestate.CredProgram, ID: append(binary.BigEndian.AppendUint64(nil, uint64(o.share(h.ID, nil))), o.box.ID()...)}
 	s.state = func(b *appliancetest.Box) string {
 		data := digestOf(h.Store(b).Open(o.t.Context(), "sample"))
 		if data != "" && appliancetest.SpaceRecord(o.t, b, h.ID).Program().IsStopped {
 			return string(datakind.Stopped)
 		}
-		return stateIf(h.HasValidClientSecret(b), data)
+		return stateIf(h.HasValidClientSecret(b) && canGoBack(b), data)
 	}
 }
 

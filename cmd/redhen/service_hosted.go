@@ -31,7 +31,7 @@ func (a *app) hostedServiceCommands() []*cobra.Command {
 		managerCommand("start NAME", "Start a hosted service that was stopped", a.stopService(false, "%s is starting.")),
 		a.serviceLogCommand(),
 		a.serviceExecCommand(), a.serviceHistoryCommand(), a.serviceDownloadCommand(), a.serviceUploadCommand(),
-		managerCommand("rollback NAME ID", "Return a hosted service to a snapshot from its history", a.rollBackService),
+		a.serviceRollbackCommand(),
 		a.serviceHostingCommand(),
 		oneArgumentCommand("allow NAME", "Allow a hosted service to run on this box, with your internet address and this box's kernel", a.allowHosting),
 		oneArgumentCommand("withdraw NAME", "Decline or end the hosting of a service on this box", a.withdrawHosting),
@@ -346,12 +346,6 @@ func (a *app) serviceHistoryCommand() *cobra.Command {
 	})
 	cmd.Flags().BoolVar(&r.WantsAll, "all", false, "list every snapshot instead of a selection")
 	return cmd
-}
-
-func (a *app) rollBackService(ctx context.Context, as string, args []string) error {
-	return printResponse(ctx, a, serviceapi.RollBackService, serviceapi.SnapshotRequest{Service: args[0], As: as, Snapshot: args[1]}, func(w io.Writer, s service.Snapshot) {
-		fmt.Fprintf(w, "%s goes back to snapshot %s of %s, with the image %s. Later snapshots are kept.\n", args[0], s.ID, s.Time.Local().Format(time.DateTime), s.Image)
-	})
 }
 
 func (a *app) serviceDownloadCommand() *cobra.Command {

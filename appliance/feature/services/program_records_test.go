@@ -43,9 +43,8 @@ func TestProgramRecords_SettingsAndSecrets(t *testing.T) {
 		h := servicestest.CreateHostedRecords(t, box, robin, "wiki", plain, servicestest.SecretVariable("KEY", "first$"))
 		want := func(secrets string) {
 			t.Helper()
-			names, _ := box.Core().Vault.Names("service")
-			if got := h.Environment(box); got != "URL=https://wiki.example/$HOME/${OTHER}"+secrets || len(names) != 1 || !h.HasValidClientSecret(box) {
-				t.Errorf("the environment is %q, want the secrets %q; the vault has %q", got, secrets, names)
+			if got := h.Environment(box); got != "URL=https://wiki.example/$HOME/${OTHER}"+secrets || !h.HasValidClientSecret(box) {
+				t.Errorf("the environment is %q, want the secrets %q", got, secrets)
 			}
 		}
 		want(" KEY=first$")
@@ -58,7 +57,7 @@ func TestProgramRecords_SettingsAndSecrets(t *testing.T) {
 		}
 		want(" KEY=first$")
 
-		// Going back to these settings finds the newest value of the secret, for eight days.
+		// A secret that returns without a value gets its newest one, for eight days.
 		goBack := func() error { return h.Install(box, plain, servicestest.SecretVariable("KEY", "")) }
 		must(t, registry.SetProgram(ctx, robin, "wiki", func(*circlestate.Program) error { return nil }, map[string]string{"KEY": "second"}))
 		must(t, h.Install(box, plain))

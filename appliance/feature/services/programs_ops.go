@@ -117,11 +117,15 @@ func (p Programs) job(user manager, name string, apply func(context.Context, fun
 }
 
 func (p Programs) listSnapshots(ctx context.Context, user manager, in serviceapi.SnapshotListRequest) ([]service.Snapshot, error) {
+	if in.Snapshot != "" {
+		chosen, err := p.Manager.PreviewGoBack(ctx, user.id, in.Service, in.Snapshot)
+		return []service.Snapshot{chosen}, err
+	}
 	return p.Manager.History(ctx, user.id, in.Service, in.WantsAll)
 }
 
-func (p Programs) rollBack(ctx context.Context, user manager, in serviceapi.SnapshotRequest) (service.Snapshot, error) {
-	chosen, err := p.Manager.GoBack(ctx, user.id, in.Service, in.Snapshot)
+func (p Programs) rollBack(ctx context.Context, user manager, in serviceapi.RollBackRequest) (service.Snapshot, error) {
+	chosen, err := p.Manager.GoBack(ctx, user.id, in.Service, in.Snapshot, in.KeepsSecrets)
 	user.audit.RecordCommand(err, user.id, audit.ProgramChanged, in.Service)
 	return chosen, err
 }

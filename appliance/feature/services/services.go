@@ -46,6 +46,7 @@ type Module struct {
 	oidcProvider   *oidc.Provider
 	serviceEmails  *email.Addresses
 	programManager *program.Manager
+	programWatcher *program.Watcher
 }
 
 // New returns the feature. Its programs appear in the exports of the feature files.
@@ -56,6 +57,7 @@ func New(c *core.Core, options Options, _ *files.Module, sites *sitehost.Module,
 	m.Host = m.newServiceHost()
 	m.ProgramHost = m.newProgramHost()
 	m.programManager = m.newProgramManager()
+	m.programWatcher = program.NewWatcher(m.programManager, c.Node.CircleChanged)
 	sites.ServeServices(m.Host, m.findRunner)
 	storage.ExportPrograms(m.findProgramTree)
 
@@ -71,9 +73,12 @@ func New(c *core.Core, options Options, _ *files.Module, sites *sitehost.Module,
 			IsAppRequest: m.oidcProvider.IsForKeptIssuer,
 			Middleware:   map[core.Stage]func(http.Handler) http.Handler{core.StageRoutes: oidc.WithPreflight},
 		},
-		Health: core.Health{AddSlowFacts: func(ctx context.Context, f *rules.Facts) {
-			f.DownServices, f.UnsavedServices = m.serviceConsole().Faults(ctx)
-		}},
+		Health: core.Health{
+			AddFacts: func(f *rules.Facts) { f.Programs = m.programWatcher.Problems() },
+			AddSlowFacts: func(ctx context.Context, f *rules.Facts) {
+				f.DownServices, f.UnsavedServices = m.serviceConsole().Faults(ctx)
+			},
+		},
 		NameDependents:  m.nameDependents,
 		OnPasswordLogin: oidcui.RecordAuthTime(m.oidcProvider),
 	}
@@ -95,7 +100,8 @@ func (m *Module) workers() []core.Worker {
 		{Name: "OpenID Connect key", Run: m.oidcProvider.Run},
 		{Name: "client secrets", Run: func(ctx context.Context) error { return m.Registry.RenewClientSecrets(ctx, c.IsLeader, c.Log) }},
 		{Name: "service identities", Run: func(ctx context.Context) error { return m.Registry.RecordIdentities(ctx, c.IsLeader, c.Log) }},
-		{Name: "unused images", Run: func(ctx context.Context) error { return m.programManager.PruneImages(ctx, c.IsLeader) }},
+		{Name: "unused images", Run: func(ctx context.Context) error { return m.programManager.Prune(ctx, c.IsLeader) }},
+		{Name: "program faults", Run: m.programWatcher.Run},
 		{Name: "hosted programs", Run: m.ProgramHost.Run, Stop: core.StopAsRequest}, // saves their data during shutdown
 	}
 }

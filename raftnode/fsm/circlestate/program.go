@@ -196,6 +196,7 @@ func (b *branchDiff) mergeProgram(d *settingsDiff, m, t Space, guess changedSide
 	if source == nil || b.target.FormatLevel() < source.RequiredLevel() {
 		return target, true
 	}
+	b.mergeReplacedSecrets(t.ID, source.SecretsID)
 	side := d.changedSide(historyKey(t.ID, settingProgram, ""), guess)
 	if side == targetSide && target != nil {
 		return target, true
@@ -223,6 +224,22 @@ func (b *branchDiff) mergeProgram(d *settingsDiff, m, t Space, guess changedSide
 		next.GoBack = GoBack{} // the number of a snapshot alone has a meaning only on its own side
 	}
 	return &next, true
+}
+
+// mergeReplacedSecrets carries over the secrets that a program has had in the source before its current
+// ones. The merge may keep the source's snapshots, which need them.
+func (b *branchDiff) mergeReplacedSecrets(service ident.ShardID, currentID string) {
+	dir := "value/" + ProgramSecretsDir(service)
+	for _, name := range b.source.SealedValueNames(dir) {
+		if name == dir+"/"+currentID || b.target.has(sealedValueKey(name)) {
+			continue
+		}
+		secrets, _ := b.source.SealedValue(name)
+		put := Command{PutSealedValue: &PutSealedValue{Name: name, Value: secrets.Value, Conditional: true}}
+		if b.hasSameVaultSecrets() && b.accepts(put) {
+			b.addCommand(put)
+		}
+	}
 }
 
 // programRef identifies the changes that one box has made to the program of a service. Without a

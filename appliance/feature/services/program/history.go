@@ -2,7 +2,6 @@ package program
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -14,21 +13,15 @@ import (
 	"time"
 
 	"redhen/appliance/feature/services/hosting"
-	"redhen/appliance/feature/services/image"
 	"redhen/appliance/feature/services/objects"
 	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/snapshot"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
-	"redhen/provision/sleep"
-	"redhen/raftnode/fsm/circlestate"
 )
 
-const (
-	// mergedPrefix begins the ID of data that a merge has set aside.
-	mergedPrefix  = "merged/"
-	pruneInterval = 6 * time.Hour
-)
+// mergedPrefix begins the ID of data that a merge has set aside.
+const mergedPrefix = "merged/"
 
 // History lists the snapshots of a service, newest first, and then the data that merges have set
 // aside. Unless wantsAll is set, it lists a selection that is denser for recent times.
@@ -106,41 +99,6 @@ func explainSnapshotError(err error) error {
 	return err
 }
 
-// GoBack returns a service to the image and the settings of a snapshot, and asks the next box that
-// runs it to restore that snapshot's data. The later snapshots stay in the history.
-func (m *Manager) GoBack(ctx context.Context, user ident.AccountID, name, id string) (service.Snapshot, error) {
-	s, err := m.lookup(user, name)
-	if err != nil {
-		return service.Snapshot{}, err
-	}
-	info, err := find(ctx, m.store(s), cmp.Or(id, "0"))
-	if err != nil {
-		return service.Snapshot{}, explainSnapshotError(err)
-	}
-	saved, err := hosting.DecodeLabel(info.Label)
-	if err != nil {
-		return service.Snapshot{}, explainSnapshotError(snapshot.ErrDamaged)
-	}
-	for _, digest := range saved.Images() {
-		if _, err := image.Load(ctx, m.store(s), digest); err != nil {
-			return service.Snapshot{}, explainSnapshotError(err)
-		}
-	}
-	saved.GoBack, err = hosting.NewGoBack(ctx, m.store(s), info, s.Program.GoBack, m.formatLevel())
-	if err != nil {
-		return service.Snapshot{}, err
-	}
-	err = m.cfg.Services.SetProgram(ctx, user, name, func(p *circlestate.Program) error {
-		saved.IsStopped = p.IsStopped
-		*p = saved
-		return nil
-	}, nil)
-	if err == nil {
-		m.logEvent(ctx, "program-went-back", user, map[string]string{"service": name, "image": saved.ImageName})
-	}
-	return describeSnapshot(info), err
-}
-
 // OpenData returns a snapshot as a tar archive with one folder for each volume, and the snapshot's
 // time. The caller must close the archive.
 func (m *Manager) OpenData(ctx context.Context, user ident.AccountID, name, id string) (io.ReadCloser, time.Time, error) {
@@ -197,37 +155,4 @@ func (m *Manager) storeOf(ctx context.Context, s service.Service, id string) (ob
 		}
 	}
 	return m.store(s), id
-}
-
-// PruneImages runs until ctx is done. At the circle's leader, it deletes the images that neither a
-// service nor its snapshots need, such as those of failed installations.
-func (m *Manager) PruneImages(ctx context.Context, isLeader func(context.Context) bool) error {
-	for delay := 10 * time.Minute; sleep.For(ctx, delay) == nil; delay = pruneInterval {
-		services, _ := m.cfg.Services.List() // without a circle there are no services
-		for _, s := range services {
-			if !s.DeletedAt.IsZero() || !isLeader(ctx) {
-				continue
-			}
-			if err := m.pruneImagesOf(ctx, s); err != nil {
-				m.cfg.Logger.Debug("cannot delete unused images", "service", s.Name, "err", err)
-			}
-		}
-	}
-	return nil
-}
-
-func (m *Manager) pruneImagesOf(ctx context.Context, s service.Service) error {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute) // the barrier waits for unreachable houses
-	defer cancel()
-	store, keep := m.store(s), cmp.Or(s.Program, &circlestate.Program{}).Images()
-	barrierErr := store.Barrier(ctx)
-	history, err := snapshot.History(ctx, store)
-	if err = cmp.Or(barrierErr, err); err != nil {
-		return err
-	}
-	for _, label := range snapshot.Labels(history) {
-		p, _ := hosting.DecodeLabel(label) // nobody can go back to an unreadable label
-		keep = append(keep, p.Images()...)
-	}
-	return image.Prune(ctx, store, keep)
 }

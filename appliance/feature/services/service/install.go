@@ -135,6 +135,15 @@ type Snapshot struct {
 	IsSetAside bool `json:"set_aside,omitempty"`
 	// CanGoBack is false for data that a merge has set aside, which can only be downloaded.
 	CanGoBack bool `json:"can_go_back"`
+
+	// The remaining fields are set only in the answer to a request that names this snapshot.
+
+	// ChangedSecrets names the secrets that going back gives their values of that time.
+	ChangedSecrets []string `json:"changed_secrets,omitempty"`
+	// LostSecrets names those whose values of that time are not stored, and that keep their latest ones.
+	LostSecrets []string `json:"lost_secrets,omitempty"`
+	// MayRestoreStolenSecrets says that a box was stolen, whose thief may know the values of ChangedSecrets.
+	MayRestoreStolenSecrets bool `json:"may_restore_stolen_secrets,omitempty"`
 }
 
 // Output is what a program or a command in its container has printed.

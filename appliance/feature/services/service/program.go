@@ -33,10 +33,10 @@ func (s Service) Variables() (plain map[string]string, secretNames []string) {
 // SetProgram installs or changes the program of a service that the user manages. The function change
 // edits a copy of the current program, or the zero value, and may be called more than once.
 //
-// The map secrets has new values for the main container's secret variables. Any secret variable,
-// placeholder or file may also be given in its Value or Content. Other secrets keep their values.
-// So does one that was removed in the last eight days and now returns, as it does when change
-// restores the settings of a snapshot.
+// The map secrets has new values for the main container's secret variables, or the result of
+// [EarlierSecrets.Values]. Any secret variable, placeholder or file may also be given in its Value or
+// Content. Other secrets keep their values. So does one that was removed in the last eight days and
+// now returns.
 func (r Registry) SetProgram(ctx context.Context, user ident.AccountID, name string, change func(*circlestate.Program) error, secrets map[string]string) error {
 	s, err := r.Lookup(user, name)
 	if err = cmp.Or(err, r.sites.CheckFormatLevel(circlestate.ProgramMinFormatLevel)); err != nil {

@@ -24,8 +24,8 @@ import (
 const (
 	// MaxSecretsSize limits the secret variables of one service, in bytes.
 	MaxSecretsSize = 32 << 10
-	// MaxTotalSecretsSize and maxSecretsEntries limit the secrets of all services. They leave room in
-	// the vault for certificates, and let a circle merge carry all secrets over.
+	// MaxTotalSecretsSize and maxSecretsEntries limit the secrets of all services, including replaced
+	// ones. They leave room in the vault for certificates, and let a circle merge carry all secrets over.
 	MaxTotalSecretsSize = 384 << 10
 	maxSecretsEntries   = 256
 
@@ -112,26 +112,22 @@ func (s *programSecrets) update(before, after []string, values map[string]string
 
 // updateHosted changes the settings and the secrets of a service that the user manages.
 func (r Registry) updateHosted(ctx context.Context, user ident.AccountID, name string, change func(*circlestate.Service, *programSecrets) error) error {
-	var obsolete []string
+	var excess []string
 	err := r.sites.UpdateSpace(ctx, user, name, func(sp circlestate.Space) (c *circlestate.Command, err error) {
-		c, obsolete, err = r.prepareHostedUpdate(ctx, sp, change)
+		c, excess, err = r.prepareHostedUpdate(ctx, sp, change)
 		return c, err
 	})
 	if err == nil {
-		r.deleteSecrets(ctx, obsolete)
+		r.deleteSecrets(ctx, excess)
 	}
 	return explainNotFound(err)
 }
 
 // prepareHostedUpdate applies change to a copy of a service's settings and secrets. If the secrets
 // differ, it stores them as a new vault entry, so that both take effect with the returned command.
-// The entries in obsolete belong to sp or to earlier versions, and can be deleted once it has.
-func (r Registry) prepareHostedUpdate(ctx context.Context, sp circlestate.Space, change func(*circlestate.Service, *programSecrets) error) (_ *circlestate.Command, obsolete []string, _ error) {
+// The replaced entries in excess no longer fit the vault, and must be deleted once it has.
+func (r Registry) prepareHostedUpdate(ctx context.Context, sp circlestate.Space, change func(*circlestate.Service, *programSecrets) error) (_ *circlestate.Command, excess []string, _ error) {
 	dir, settings := circlestate.ProgramSecretsDir(sp.ID), *sp.Site.Service
-	obsolete, err := r.vault.Names(dir)
-	if err != nil {
-		return nil, nil, err
-	}
 	secrets, err := r.readSecrets(sp.ID, settings.Program)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, nil, err
@@ -145,33 +141,26 @@ func (r Registry) prepareHostedUpdate(ctx context.Context, sp circlestate.Space,
 			secrets.ClientSecret, settings.ClientSecretHash = newSecret()
 		}
 		if after := wire.MustMarshal(secrets); !bytes.Equal(before, after) {
+			if excess, err = r.planRoom(sp, int64(len(after))); err != nil {
+				return nil, nil, err
+			}
 			if p.SecretsID, err = r.storeSecrets(ctx, dir, after); err != nil {
 				return nil, nil, err
 			}
 		}
-		obsolete = slices.DeleteFunc(obsolete, func(name string) bool { return name == dir+"/"+p.SecretsID })
 		if err := p.Check(); err != nil {
 			return nil, nil, explainProgramError(err)
 		}
 	}
 	set := circlestate.SetSite{Space: sp.ID, IfVersion: sp.ModifiedAtIndex, Site: *sp.Site}
 	set.Site.Service = &settings
-	return &circlestate.Command{SetSite: &set}, obsolete, nil
+	return &circlestate.Command{SetSite: &set}, excess, nil
 }
 
 // storeSecrets stores a new vault entry below dir, and returns its ID.
 func (r Registry) storeSecrets(ctx context.Context, dir string, value []byte) (string, error) {
-	names, err := r.vault.Names(secretsPrefix)
-	if err = cmp.Or(err, r.sites.CheckCanCommit()); err != nil {
+	if err := r.sites.CheckCanCommit(); err != nil {
 		return "", err
-	}
-	others, total := slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(name, dir) }), int64(len(value))
-	for _, name := range others {
-		_, size, _ := r.vault.Stat(name) // an entry that was just deleted has no size
-		total += size
-	}
-	if len(others) >= maxSecretsEntries || total > MaxTotalSecretsSize {
-		return "", &space.CodedError{Cause: space.ErrLimitExceeded, Code: "hosted-vault-full"}
 	}
 	var id [8]byte
 	rand.Read(id[:])
@@ -188,7 +177,7 @@ func (r Registry) storeSecrets(ctx context.Context, dir string, value []byte) (s
 
 func (r Registry) deleteSecrets(ctx context.Context, names []string) {
 	for _, name := range names {
-		_ = r.vault.Delete(ctx, name) // the next change of the service tries again
+		_ = r.vault.Delete(ctx, name) // the next change of secrets, or [Registry.PruneSecrets], tries again
 	}
 }
 
@@ -229,12 +218,12 @@ func (r Registry) withEndedClientSecret() (spaces []circlestate.Space) {
 }
 
 func (r Registry) renewClientSecret(ctx context.Context, sp circlestate.Space) error {
-	c, obsolete, err := r.prepareHostedUpdate(ctx, sp, func(*circlestate.Service, *programSecrets) error { return nil })
+	c, excess, err := r.prepareHostedUpdate(ctx, sp, func(*circlestate.Service, *programSecrets) error { return nil })
 	if err != nil {
 		return err
 	}
 	if err = r.sites.CommitCommand(ctx, *c); err == nil {
-		r.deleteSecrets(ctx, obsolete)
+		r.deleteSecrets(ctx, excess)
 	}
 	return err
 }

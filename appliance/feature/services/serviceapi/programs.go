@@ -18,8 +18,9 @@ var (
 	UploadProgram = api.StreamOp[UploadProgramRequest, ProgramProgress]{Route: "PUT /v1/services/{service}/archive", Access: api.User}
 	// ListSnapshots lists the saved states of a hosted service, newest first.
 	ListSnapshots = api.Op[SnapshotListRequest, []service.Snapshot]{Route: "GET /v1/services/{service}/snapshots", Access: api.User, Harmless: true}
-	// RollBackService returns the data, the image and the settings of a hosted service to a snapshot.
-	RollBackService = api.Op[SnapshotRequest, service.Snapshot]{Route: "POST /v1/services/{service}/rollback", Access: api.User}
+	// RollBackService returns the data, the image, the settings and the secrets of a hosted service to a
+	// snapshot. The client secret stays.
+	RollBackService = api.Op[RollBackRequest, service.Snapshot]{Route: "POST /v1/services/{service}/rollback", Access: api.User}
 	// DownloadServiceData returns a snapshot as a tar archive.
 	DownloadServiceData = api.RawOp[SnapshotRequest]{Route: "GET /v1/services/{service}/data", Access: api.User}
 	// GetServiceLog returns the recent output of a hosted service at each box, the newest last.
@@ -77,6 +78,16 @@ type SnapshotListRequest struct {
 	Service  string `json:"-" path:"service"`
 	As       string `json:"-" query:"as" self:"true"` // the login name of the user who acts
 	WantsAll bool   `json:"-" query:"all"`            // instead of a selection
+	// Snapshot asks for only the snapshot with this ID, with the secrets that going back to it would change.
+	Snapshot string `json:"-" query:"snapshot"`
+}
+
+// RollBackRequest asks to return a hosted service to a snapshot.
+type RollBackRequest struct {
+	Service      string `json:"-" path:"service"`
+	As           string `json:"-" query:"as" self:"true"` // the login name of the user who acts
+	Snapshot     string `json:"-" query:"snapshot"`       // its ID
+	KeepsSecrets bool   `json:"-" query:"keep_secrets"`   // the secrets that the program has now keep their values
 }
 
 // SnapshotRequest names a snapshot of a hosted service.

@@ -101,11 +101,16 @@ func (h HostedRecords) Describe(s objects.Store, prefix string) string {
 
 // SaveSnapshot saves a volume with one file.
 func (h HostedRecords) SaveSnapshot(s objects.Store, content string) error {
+	return h.SaveLabelledSnapshot(s, content, snapshot.Label{})
+}
+
+// SaveLabelledSnapshot is like SaveSnapshot, for the program that the label describes.
+func (h HostedRecords) SaveLabelledSnapshot(s objects.Store, content string, label snapshot.Label) error {
 	dir := filepath.Join(h.T.TempDir(), "volumes")
 	replica := snapshot.Open(s, snapshot.Dir{Path: dir, Sync: func() error { return nil }})
 	defer replica.Close()
 	testkit.Must(h.T, errors.Join(replica.CatchUp(h.T.Context()), replica.MarkDirty(), os.MkdirAll(dir+"/data", 0o755), os.WriteFile(dir+"/data/db", []byte(content), 0o644)))
-	_, err := replica.Save(h.T.Context(), s, nil, snapshot.Label{})
+	_, err := replica.Save(h.T.Context(), s, nil, label)
 	return err
 }
 

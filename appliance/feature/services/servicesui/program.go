@@ -125,22 +125,21 @@ func renderTool(q *page.Request, template, titleKey string, f *page.Form, body t
 
 func handleHistory(q *page.Request, s service.Service) error {
 	chosen := q.R.URL.Query().Get("snapshot")
-	list, err := page.Do(q, serviceapi.ListSnapshots, serviceapi.SnapshotListRequest{Service: s.Name, WantsAll: chosen != ""})
+	list, err := page.Do(q, serviceapi.ListSnapshots, serviceapi.SnapshotListRequest{Service: s.Name, Snapshot: chosen})
 	if err != nil {
 		return err
 	}
 	body := toolBody{Snapshots: list}
-	if i := slices.IndexFunc(list, func(s service.Snapshot) bool { return s.ID == chosen }); i >= 0 {
-		body.Chosen = &list[i]
-	} else if chosen != "" {
-		return i18n.NewError("program.error.snapshot")
+	if chosen != "" {
+		body.Chosen = &list[0]
 	}
 	return renderTool(q, "program-history", "program.history", nil, body)
 }
 
 func handleGoBack(q *page.Request, f *page.Form) error {
 	name := q.R.PathValue("service")
-	chosen, err := page.Do(q, serviceapi.RollBackService, serviceapi.SnapshotRequest{Service: name, Snapshot: f.Get("snapshot")})
+	in := serviceapi.RollBackRequest{Service: name, Snapshot: f.Get("snapshot"), KeepsSecrets: f.Get("keep-secrets") != ""}
+	chosen, err := page.Do(q, serviceapi.RollBackService, in)
 	if err != nil {
 		return err
 	}
