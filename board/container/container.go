@@ -39,7 +39,7 @@ const IDCount = 1 << 16
 const GatewayAddr = "240.0.0.1"
 
 // MaxSides is the number of containers that can share a disk and a network with the main one.
-const MaxSides = 3
+const MaxSides = 7
 
 // Config configures a [Runtime].
 type Config struct {

@@ -137,6 +137,9 @@ func (a *Account) requiredLevel() uint64 {
 }
 
 func (s *Space) requiredLevel() uint64 {
+	if s.needsComposeProjectLevel() {
+		return ComposeProjectMinFormatLevel
+	}
 	if s.hasServiceIdentity() {
 		return ServiceIdentityMinFormatLevel
 	}

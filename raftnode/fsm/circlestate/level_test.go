@@ -100,7 +100,7 @@ func TestCommand_EveryFieldHasLevel(t *testing.T) {
 		}
 	}
 	count(reflect.TypeFor[Command]())
-	if want := 438; got != want {
+	if want := 444; got != want {
 		t.Errorf("%d fields, want %d: tell Command.Level and ofLevelTwo of the new ones, then count them here", got, want)
 	}
 }

@@ -156,6 +156,9 @@ func (mb *MergeBundle) check() error {
 	if mb.FormatLevel < ContainersMinFormatLevel && slices.ContainsFunc(mb.Spaces, MergeBundleSpace.hasLevel5ServiceSettings) {
 		errs = append(errs, errors.New("the containers or open paths of a service need a higher format level"))
 	}
+	if mb.FormatLevel < ComposeProjectMinFormatLevel && slices.ContainsFunc(mb.Spaces, MergeBundleSpace.needsComposeProjectLevel) {
+		errs = append(errs, errors.New("the compose project of a service needs a higher format level"))
+	}
 	for _, name := range mb.UserValueNames {
 		errs = append(errs, CheckSealedName(name))
 	}

@@ -68,6 +68,9 @@ type Program struct {
 	// containers, and are not themselves in any environment. They keep a password out of a command.
 	Placeholders []Variable `cbor:"17,keyasint,omitempty"`
 	ContainerOptions
+
+	// Compose requires ComposeProjectMinFormatLevel.
+	Compose ComposeProject `cbor:"18,keyasint,omitzero"`
 }
 
 // Variable is an environment variable of a program.

@@ -12,7 +12,8 @@ import (
 const ContainersMinFormatLevel = 5
 
 // MaxProgramContainers is the maximum number of containers in a program, including the main one.
-const MaxProgramContainers = 4
+// [ContainerLimit] is lower at older format levels.
+const MaxProgramContainers = 8
 
 // DefaultContainerName is the name of a main container whose record has none.
 const DefaultContainerName = "app"
@@ -84,6 +85,9 @@ type File struct {
 	Mode     uint32 `cbor:"4,keyasint,omitempty"` // permission bits; zero means 0444
 	UID      uint16 `cbor:"5,keyasint,omitempty"`
 	GID      uint16 `cbor:"6,keyasint,omitempty"`
+	// IsLiteral says that no placeholder is replaced in the content. It requires
+	// ComposeProjectMinFormatLevel.
+	IsLiteral bool `cbor:"7,keyasint,omitempty"`
 }
 
 // Tmpfs is a folder in memory that is empty at each start. It counts against the memory limit.
@@ -238,6 +242,9 @@ func (p Program) StartOrder() (ordered []Container) {
 
 // RequiredLevel returns the format level that a circle needs to store the program.
 func (p Program) RequiredLevel() uint64 {
+	if p.needsComposeProjectLevel() {
+		return ComposeProjectMinFormatLevel
+	}
 	hasOptions := len(encode(p.ContainerOptions)) > len(encode(ContainerOptions{}))
 	if hasOptions || len(p.Sides) > 0 || len(p.Placeholders) > 0 {
 		return ContainersMinFormatLevel

@@ -25,6 +25,9 @@ func (p *Program) checkContainers() error {
 	if len(p.Sides) >= MaxProgramContainers {
 		return &ProgramError{Setting: "containers"}
 	}
+	if p.Compose.Name != "" && !containerNamePattern.MatchString(p.Compose.Name) {
+		return &ProgramError{"option", "name"}
+	}
 	all := p.Containers()
 	if slices.ContainsFunc(p.Sides, Container.hasInvalidImage) {
 		return &ProgramError{Setting: "image"}

@@ -64,7 +64,8 @@ func TestProgram_CheckNamesTheContainerSetting(t *testing.T) {
 		edit func(*Program)
 	}{
 		{"", func(*Program) {}},
-		{"containers", func(p *Program) { p.Sides = append(p.Sides, p.Sides...) }},
+		{"containers", func(p *Program) { addSides(p, MaxProgramContainers+1) }},
+		{"option", func(p *Program) { p.Compose.Name = "a\n127.0.0.1 b" }},
 		{"image", func(p *Program) { p.Sides[1].Image = "postgres" }},
 		{"container", func(p *Program) { p.Sides[1].Name = "App" }},
 		{"container", func(p *Program) { p.Sides[1].Name = "../db" }},
