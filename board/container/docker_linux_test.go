@@ -120,6 +120,29 @@ func (s *service) side(name string) *service {
 	return side
 }
 
+// Configurations of nginx name Docker's resolver, and programs such as Pi-hole serve DNS themselves.
+func TestContainers_FindEachOtherThroughDockersResolver(t *testing.T) {
+	if !enter(t) {
+		return
+	}
+	cfg := container.NetworkConfig{HostNames: map[string][]string{"": {"app"}}}
+	for i := range container.MaxSides {
+		name := fmt.Sprint("side", i)
+		cfg.Sides = append(cfg.Sides, name)
+		cfg.HostNames[name] = []string{name}
+	}
+	app := newService(t, newRuntime(t, newConfig(t)), "a", cfg)
+	last := app.side(cfg.Sides[container.MaxSides-1])
+	app.start("listen :80 app", "listen 127.0.0.1:81 private", "listen :53 own", "sleep")
+	last.start("write /etc/hosts", "sleep")
+	app.want("dial tcp 127.0.0.1:53", "^ok own$")
+
+	last.want("write /etc/resolv.conf", "^ok$", "append /etc/resolv.conf nameserver 127.0.0.11", "^ok$")
+	last.want("lookup app", "^ok "+app.Network.Addr().String()+"$", "dial tcp app:80", "^ok app$")
+	last.want("append /etc/resolv.conf options use-vc", "^ok$") // TCP
+	last.want("lookup app", "^ok "+app.Network.Addr().String()+"$", "dial tcp 127.0.0.11:81", "refused")
+}
+
 func TestContainers_ShareANetworkAndTheirLimits(t *testing.T) {
 	if !enter(t) {
 		return

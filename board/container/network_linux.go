@@ -22,7 +22,8 @@ import (
 )
 
 const (
-	linkPrefix          = "rhc" // begins the name of the box's end of each veth pair
+	linkPrefix          = "rhc"  // begins the name of the box's end of each veth pair
+	gatewayLink         = "box0" // a container's interface that leads to the gateway
 	maxConnsPerListener = 128
 )
 
@@ -155,7 +156,8 @@ func (n *Network) connectEndpoints() (err error) {
 		if err := e.addLink(e.link, "eth0"); err != nil {
 			return err
 		}
-		if err := n.gateway.run(func() error { return e.addLink(fmt.Sprint("program", i), "box0") }); err != nil {
+		link := fmt.Sprint("program", i)
+		if err := n.gateway.run(func() error { return errors.Join(e.addLink(link, gatewayLink), allowLoopbackAddrs(link)) }); err != nil {
 			return err
 		}
 		if err := e.namespace.run(func() error { return e.configure(n.endpoints) }); err != nil {
@@ -189,7 +191,8 @@ func (e *endpoint) configure(all []*endpoint) error {
 	return errors.Join(
 		configureLink("lo", netip.Addr{}),
 		configureLink("eth0", e.addr, netlink.Route{Gw: nextHopAddr.AsSlice(), Flags: unix.RTNH_F_ONLINK}),
-		configureLink("box0", netip.Addr{}, throughGateway...),
+		configureLink(gatewayLink, netip.Addr{}, throughGateway...),
+		e.routeDockerResolver(),
 		writeText("/proc/sys/net/ipv4/ip_local_port_range", fmt.Sprint(firstSourcePort, 65535)),
 		writeText("/proc/sys/net/ipv4/tcp_tw_reuse", "1"), // makes up for the short range
 		writeText("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0"))
@@ -298,9 +301,11 @@ func (n *Network) Gateway() netip.Addr { return gatewayAddr }
 
 // Listen accepts the program's TCP connections to a port of [Network.Gateway], even if redhen or
 // the program also uses that port. Their remote address is neither private nor local.
-func (n *Network) Listen(port int) (l net.Listener, err error) {
+func (n *Network) Listen(port int) (net.Listener, error) { return n.listenAt(gatewayAddr, port) }
+
+func (n *Network) listenAt(addr netip.Addr, port int) (l net.Listener, err error) {
 	err = n.gateway.run(func() error {
-		l, err = net.Listen("tcp4", netip.AddrPortFrom(gatewayAddr, uint16(port)).String())
+		l, err = net.Listen("tcp4", netip.AddrPortFrom(addr, uint16(port)).String())
 		return err
 	})
 	if err != nil {
