@@ -42,6 +42,7 @@ require (
 	github.com/libp2p/go-libp2p-kad-dht v0.42.2 // the public DHT, through which boxes find each other when no house accepts inbound connections
 	github.com/libp2p/go-yamux/v5 v5.1.0 // multiplexes the connection between the runner of a service and its box; go-libp2p already depends on it
 	github.com/makiuchi-d/gozxing v0.1.1 // reads a QR code from a photo; unchanged since 2021, but it is pure Go for a fixed standard, and provision/pair/qr limits its input and time
+	github.com/mattn/go-shellwords v1.0.14 // splits the commands of compose files as Docker Compose does, in whose release 5.5 it has this version
 	github.com/mdlayher/genetlink v1.4.0 // joins a Wi-Fi network with a precomputed key, which mdlayher/wifi cannot do
 	github.com/mdlayher/netlink v1.11.2 // encodes the attributes of genetlink requests
 	github.com/mdlayher/wifi v0.10.0 // scans for and joins Wi-Fi networks
@@ -60,6 +61,7 @@ require (
 	github.com/prometheus/client_golang v1.25.0 // Prometheus metrics
 	github.com/quic-go/quic-go v0.67.0 // extra QUIC connections on lossy lines; go-libp2p already depends on it
 	github.com/rogpeppe/go-internal v1.16.0 // testscript, for tests of the command line
+	github.com/sirupsen/logrus v1.10.1 // silences compose-go's loader in the test that compares it with ours; umoci already depends on it
 	github.com/spf13/cobra v1.10.2 // command-line parsing
 	github.com/spf13/pflag v1.0.10 // the flags of cobra
 	github.com/tidwall/btree v1.8.2 // sorted copy-on-write overlays on a shard's state file
@@ -113,8 +115,11 @@ require (
 	github.com/davecgh/go-spew v1.1.2-0.20180830191138-d8f796af33cc // indirect
 	github.com/davidlazar/go-crypto v0.0.0-20200604182044-b73af7476f6c // indirect
 	github.com/decred/dcrd/dcrec/secp256k1/v4 v4.4.1 // indirect
+	github.com/distribution/reference v0.6.0 // indirect
 	github.com/docker/cli v29.7.2+incompatible // indirect
 	github.com/docker/docker-credential-helpers v0.9.3 // indirect
+	github.com/docker/go-connections v0.7.0 // indirect
+	github.com/docker/go-units v0.5.0 // indirect
 	github.com/donovanhide/eventsource v0.0.0-20210830082556-c59027999da0 // indirect
 	github.com/dunglas/httpsfv v1.1.2 // indirect
 	github.com/elliotwutingfeng/asciiset v0.0.0-20260129054604-cfde2086bc57 // indirect
@@ -205,7 +210,7 @@ require (
 	github.com/quic-go/webtransport-go v0.14.0 // indirect
 	github.com/rootless-containers/proto/go-proto v0.0.0-20230421021042-4cd87ebadd67 // indirect
 	github.com/rtr7/dhcp4 v0.0.0-20220302171438-18c84d089b46 // indirect
-	github.com/sirupsen/logrus v1.10.1 // indirect
+	github.com/santhosh-tekuri/jsonschema/v6 v6.0.1 // indirect
 	github.com/spaolacci/murmur3 v1.1.0 // indirect
 	github.com/tinylib/msgp v1.6.4 // indirect
 	github.com/u-root/uio v0.0.0-20230220225925-ffce2a382923 // indirect
@@ -214,6 +219,7 @@ require (
 	github.com/whyrusleeping/go-keyspace v0.0.0-20160322163242-5b898ac5add1 // indirect
 	github.com/wlynxg/anet v0.0.5 // indirect
 	github.com/x448/float16 v0.8.4 // indirect
+	github.com/xhit/go-str2duration/v2 v2.1.0 // indirect
 	github.com/xi2/xz v0.0.0-20171230120015-48954b6210f8 // indirect
 	github.com/zeebo/blake3 v0.2.4 // indirect
 	go.opentelemetry.io/auto/sdk v1.2.1 // indirect
@@ -224,6 +230,7 @@ require (
 	go.uber.org/mock v0.6.0 // indirect
 	go.uber.org/multierr v1.11.0 // indirect
 	go.uber.org/zap/exp v0.3.0 // indirect
+	go.yaml.in/yaml/v4 v4.0.0-rc.4 // indirect
 	golang.org/x/crypto/x509roots/fallback v0.0.0-20250911151450-96dc232fbd79 // indirect
 	golang.org/x/exp v0.0.0-20261113113407-e3970619a1a4 // indirect
 	golang.org/x/exp/typeparams v0.0.0-20231108232855-2478ac86f678 // indirect

@@ -7,7 +7,8 @@
 // in a note as having no effect. An unknown key is a problem.
 //
 // Variables and .env files go through the Compose project's own code. Its loader is not used, because
-// that opens files by itself, stops at the first error, and knows no line numbers.
+// that opens files by itself, stops at the first error, and knows no line numbers. A test compares the
+// two loaders on generated projects.
 package compose
 
 import (
@@ -24,7 +25,7 @@ import (
 // MaxFileBytes limits a compose file, and each file that is read with it.
 const MaxFileBytes = 1 << 20
 
-// maxFindings limits the problems, the notes and the questions of a project.
+// maxFindings limits the problems, the questions, and each group of the notes of a project.
 const maxFindings = 100
 
 // Files holds what the user has uploaded. Names are valid in the sense of [fs.ValidPath].
@@ -47,6 +48,10 @@ type FileInfo struct {
 type Options struct {
 	// Name is the name of the service.
 	Name string
+	// Folder is the name of the folder from which the files come, or empty if that is unknown.
+	Folder string
+	// FormatLevel is the circle's format level. Zero stands for the newest.
+	FormatLevel uint64
 	// ComposeFiles names the compose file, and then those that override it. If it is empty, Load looks
 	// for the names that Docker Compose looks for.
 	ComposeFiles []string
@@ -56,6 +61,8 @@ type Options struct {
 	SecretVariables []string
 	// Installed is the program that is to be updated, with the values of its secrets, or nil.
 	Installed *circlestate.Program
+
+	remembered map[string]string // the variables of the installed program that the files may lack
 }
 
 // Position is a place in an uploaded file. Line is zero for a whole file.
@@ -95,19 +102,26 @@ func (r *Report) IsBlocked() bool {
 
 // AddProblem adds a problem, unless the report has it already.
 func (r *Report) AddProblem(at Position, key string, args ...any) {
-	r.Problems = addFinding(r.Problems, at, key, args)
+	if len(r.Problems) < maxFindings {
+		r.Problems = addFinding(r.Problems, at, key, args)
+	}
 }
 
 // AddNote adds a note, unless the report has it already.
 func (r *Report) AddNote(at Position, key string, args ...any) {
-	r.Notes = addFinding(r.Notes, at, key, args)
+	group, count := Finding{Key: key}.Group(), 0
+	for _, note := range r.Notes {
+		if note.Group() == group {
+			count++
+		}
+	}
+	if count < maxFindings {
+		r.Notes = addFinding(r.Notes, at, key, args)
+	}
 }
 
 // addFinding keeps the list in the order of files and lines.
 func addFinding(list []Finding, at Position, key string, args []any) []Finding {
-	if len(list) >= maxFindings {
-		return list
-	}
 	f := Finding{Position: at, Key: key, Args: slices.Clone(args)}
 	for i, arg := range f.Args {
 		if text, ok := arg.(string); ok {
@@ -146,6 +160,8 @@ type Project struct {
 	// File is the name of the compose file, or empty if there is none.
 	File string
 
+	name       string                      // Docker's name for the project
+	record     *circlestate.ComposeProject // nil if the circle cannot store it
 	containers []*container
 	extension  Choices           // from the key x-redhen
 	variables  map[string]string // those that were used

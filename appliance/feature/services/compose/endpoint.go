@@ -2,6 +2,7 @@ package compose
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 
 	"redhen/raftnode/fsm/circlestate"
@@ -14,6 +15,10 @@ var (
 		5432, 5672, 6379, 6881, 8443, 8883, 9443, 11211, 22000, 27017,
 	}
 	usualHTTPPorts = []int{80, 8080, 3000, 8000}
+	// toolImage matches the images of tools that show or change another program's data, often without a
+	// login.
+	toolImage = regexp.MustCompile(`(?i)adminer|phpmyadmin|pgadmin|pgweb|mongo-express|redis-?(commander|insight)|` +
+		`cloudbeaver|dbgate|sqlite-?web|kibana|mailhog|mailpit|maildev|mailcatcher|flower|rabbitmq`)
 )
 
 // chooseEndpoint decides which container serves HTTP on which port, and puts that container first.
@@ -32,11 +37,15 @@ func (b *planner) chooseEndpoint() {
 		return
 	}
 	b.Program.Port = chosen.Port
+	b.Program.Compose.IsPortListed = b.project.record != nil && slices.Contains(b.Endpoints, chosen)
 	if web.Restart != circlestate.RestartAlways && web.restartAt != (Position{}) {
 		b.AddNote(web.restartAt, "compose.note.web-restarts", "name", web.Name)
 	}
 	web.Restart = circlestate.RestartAlways
 	for _, c := range b.containers {
+		if c.route != nil && c != web {
+			b.AddNote(c.route.at, "compose.note.other-route", "name", c.Name)
+		}
 		for _, p := range c.ports {
 			if p.isPublished && (!p.isSingleTCP || chosen != Endpoint{c.Name, p.number}) {
 				b.AddNote(p.Position, "compose.note.port", "port", p.number, "name", c.Name)
@@ -45,8 +54,8 @@ func (b *planner) chooseEndpoint() {
 	}
 }
 
-// findEndpoints sets Endpoints, and returns the likeliest: the published ports, or else the exposed
-// ones, or else those of the images.
+// findEndpoints sets Endpoints, and returns the likeliest: those to which Traefik sent visitors, or else
+// the published ports, or else the exposed ones, or else those of the images.
 func (b *planner) findEndpoints() (likely []Endpoint) {
 	var published, exposed, declared []Endpoint
 	for _, c := range b.project.containers {
@@ -72,7 +81,45 @@ func (b *planner) findEndpoints() (likely []Endpoint) {
 			likely = slices.Clone(b.Endpoints)
 		}
 	}
+	if routed := b.findRoutedEndpoints(); routed != nil {
+		return routed
+	}
 	return likely
+}
+
+// findRoutedEndpoints returns the endpoints that Traefik's labels name, and adds them to Endpoints. An
+// endpoint whose port is unknown has the port zero.
+func (b *planner) findRoutedEndpoints() (routed []Endpoint) {
+	for _, c := range b.project.containers {
+		if c.route == nil {
+			continue
+		}
+		ports := c.route.ports
+		if len(ports) == 0 {
+			ports = b.portsOf(c)
+		}
+		if len(ports) == 0 {
+			ports = []int{0}
+		}
+		for _, number := range ports {
+			e := Endpoint{c.Name, number}
+			routed = append(routed, e)
+			if number != 0 && !slices.Contains(b.Endpoints, e) {
+				b.Endpoints = append(b.Endpoints, e)
+			}
+		}
+	}
+	return routed
+}
+
+// portsOf returns the ports that a container has in Endpoints.
+func (b *planner) portsOf(c *container) (ports []int) {
+	for _, e := range b.Endpoints {
+		if e.Container == c.Name {
+			ports = append(ports, e.Port)
+		}
+	}
+	return ports
 }
 
 // wantedEndpoint completes the user's choice. A field is zero if the files leave it unclear.
@@ -81,20 +128,124 @@ func (b *planner) wantedEndpoint(likely []Endpoint) Endpoint {
 	if wanted == (Endpoint{}) {
 		wanted = Endpoint{b.project.extension.Web, b.project.extension.Port}
 	}
-	if old := b.project.installed; old != nil && wanted == (Endpoint{}) {
-		before := Endpoint{old.Containers()[0].Name, old.Port}
-		isStillLikely := slices.Contains(b.Endpoints, before) || len(likely) == 0
-		if isStillLikely && b.project.container(before.Container) != nil {
-			return before
+	if wanted.Container != "" {
+		return b.completeEndpoint(wanted, likely)
+	}
+	owners := b.containersWithPort(wanted.Port)
+	if web := b.installedWebContainer(); web != nil {
+		if wanted.Port == 0 {
+			return b.keepEndpoint(web, likely)
+		}
+		if len(owners) == 0 || slices.Contains(owners, web.Name) {
+			return Endpoint{web.Name, wanted.Port}
 		}
 	}
+	guess := b.completeEndpoint(wanted, likely)
+	isGuessed := wanted.Port == 0 || len(owners) > 1
+	isComplete := guess.Container != "" && guess.Port != 0
+	if isGuessed && isComplete && b.isDoubtful(guess) {
+		return wanted
+	}
+	return guess
+}
+
+// containersWithPort returns the names of the containers that have a port in Endpoints.
+func (b *planner) containersWithPort(number int) (names []string) {
+	for _, e := range b.Endpoints {
+		if e.Port == number {
+			names = append(names, e.Container)
+		}
+	}
+	return names
+}
+
+// installedWebContainer returns the container that has the installed program's website, or nil.
+func (b *planner) installedWebContainer() *container {
+	if b.project.installed == nil {
+		return nil
+	}
+	return b.project.container(b.project.installed.Containers()[0].Name)
+}
+
+// keepEndpoint returns the endpoint of an installed program, whose website stays in its container. The
+// port changes only if the file has changed it.
+func (b *planner) keepEndpoint(web *container, likely []Endpoint) Endpoint {
+	old := b.project.installed
+	before := Endpoint{web.Name, old.Port}
+	if slices.Contains(b.Endpoints, before) || len(b.portsOf(web)) == 0 {
+		return before
+	}
+	if old.Compose.IsPortListed {
+		return b.completeEndpoint(Endpoint{Container: web.Name}, likely)
+	}
+	// Without a record, it is unknown whether the user had chosen the port or the file had named it.
+	isPublished := func(p port) bool { return p.isPublished && slices.Contains(b.portsOf(web), p.number) }
+	if old.Compose == (circlestate.ComposeProject{}) && slices.ContainsFunc(web.ports, isPublished) {
+		return Endpoint{Container: web.Name}
+	}
+	b.AddNote(web.at, "compose.note.port-kept", "port", old.Port, "name", web.Name)
+	return before
+}
+
+// isDoubtful reports whether the files give a reason to think that visitors were meant to reach
+// something else than an endpoint.
+func (b *planner) isDoubtful(e Endpoint) bool {
+	web := b.project.container(e.Container)
+	isOpen := func(number int) bool {
+		return slices.ContainsFunc(web.ports, func(p port) bool { return p.number == number && p.isPublished && !p.isLocal })
+	}
+	// Docker showed another port of the container to the network, but not this one.
+	if web.route == nil && !isOpen(e.Port) && slices.ContainsFunc(b.portsOf(web), isOpen) {
+		return true
+	}
+	return slices.ContainsFunc(b.project.containers, func(other *container) bool {
+		return other != web && b.isRival(other, web, isOpen(e.Port))
+	})
+}
+
+// isRival reports whether a container may be the website instead of web. isOpen says that Docker showed
+// the port of web to the network.
+func (b *planner) isRival(other, web *container, isOpen bool) bool {
+	hasHTTPPort := len(b.portsOf(other)) > 0
+	// It has only the ports of a database or the like.
+	if !hasHTTPPort && len(other.ports)+len(b.images[other.Name].Ports) > 0 {
+		return false
+	}
+	// A tool accompanies the program that the file is about.
+	if toolImage.MatchString(web.ImageName) {
+		return true
+	}
+	// Traefik's labels are a choice, and a container that web needs or resembles works for it.
+	if web.route != nil || b.project.dependsOn(web, other) || other.ImageName == web.ImageName {
+		return false
+	}
+	// A reverse proxy needs no published port.
+	if other.hasProxy() && !web.hasProxy() {
+		return true
+	}
+	return hasHTTPPort && !isOpen
+}
+
+// hasProxy reports whether the file shows that a reverse proxy other than Traefik reached the container.
+func (c *container) hasProxy() bool { return c.isBehindProxy || c.env["VIRTUAL_HOST"] != nil }
+
+// dependsOn reports whether c waits for another container, perhaps through a third one. The project must
+// have no cycle.
+func (p *Project) dependsOn(c, other *container) bool {
+	return slices.ContainsFunc(c.DependsOn, func(d circlestate.Dependency) bool {
+		return d.Container == other.Name || p.dependsOn(p.container(d.Container), other)
+	})
+}
+
+// completeEndpoint fills in the fields of wanted that are zero, as far as the files make them clear.
+func (b *planner) completeEndpoint(wanted Endpoint, likely []Endpoint) Endpoint {
 	if len(b.project.containers) == 1 {
 		wanted.Container = cmp.Or(wanted.Container, b.project.containers[0].Name)
 	}
 	conflicts := func(e Endpoint) bool {
 		return e != Endpoint{cmp.Or(wanted.Container, e.Container), cmp.Or(wanted.Port, e.Port)}
 	}
-	candidates := slices.DeleteFunc(likely, conflicts)
+	candidates := slices.DeleteFunc(slices.Clone(likely), conflicts)
 	if len(candidates) == 0 {
 		candidates = slices.DeleteFunc(slices.Clone(b.Endpoints), conflicts)
 	}
@@ -102,7 +253,7 @@ func (b *planner) wantedEndpoint(likely []Endpoint) Endpoint {
 		return wanted
 	}
 	wanted.Container = candidates[0].Container
-	if len(candidates) > 1 {
+	if len(candidates) > 1 && b.project.container(wanted.Container).route == nil {
 		candidates = slices.DeleteFunc(candidates, func(e Endpoint) bool { return !slices.Contains(usualHTTPPorts, e.Port) })
 	}
 	if len(candidates) == 1 {

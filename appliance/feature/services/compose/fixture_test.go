@@ -3,12 +3,14 @@ package compose
 import (
 	"fmt"
 	"io/fs"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
 	"redhen/appliance/i18n"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -36,7 +38,8 @@ func withService(keys string) folderOf {
 
 var testDigest = "sha256:" + strings.Repeat("ab", 32)
 
-// makePlan loads and plans a project. An image that is called "postgres" declares a port and a volume.
+// makePlan loads and plans a project. An image that is called "postgres" declares a port and a
+// volume, and one with a tag such as "port80" declares that port.
 func makePlan(files Files, o Options, choices Choices) Plan {
 	project := Load(files, o)
 	if project.IsBlocked() {
@@ -48,6 +51,9 @@ func makePlan(files Files, o Options, choices Choices) Plan {
 		if strings.HasPrefix(use.Name, "postgres") {
 			image.Ports = []int{5432}
 			image.Volumes = []string{"/var/lib/postgresql/data"}
+		}
+		if _, tag, ok := strings.Cut(use.Name, ":port"); ok {
+			image.Ports = []int{testkit.Value(strconv.Atoi(tag))}
 		}
 		images[use.Container] = image
 	}

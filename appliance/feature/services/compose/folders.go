@@ -33,8 +33,11 @@ type folder struct {
 
 type folderUse struct {
 	container *container
-	mount     circlestate.Mount
+	mount     mount
 }
+
+// target returns the place of a mount as an upload of data names it.
+func (u folderUse) target() string { return u.container.Name + ":" + u.mount.Target }
 
 // planFolders gives each mount its data folder.
 func (b *planner) planFolders() {
@@ -50,7 +53,7 @@ func (b *planner) planFolders() {
 	for _, f := range folders {
 		for _, use := range f.uses {
 			use.mount.Folder = f.Name
-			use.container.Mounts = append(use.container.Mounts, use.mount)
+			use.container.Mounts = append(use.container.Mounts, use.mount.Mount)
 		}
 		b.describeFolder(f)
 	}
@@ -110,7 +113,7 @@ func (b *planner) groupMounts() (folders []*folder) {
 			} else if m.IsFile {
 				m.Subpath = path.Base(m.source.name)
 			}
-			folders[i].uses = append(folders[i].uses, folderUse{c, m.Mount})
+			folders[i].uses = append(folders[i].uses, folderUse{c, m})
 		}
 	}
 	return folders
@@ -219,7 +222,9 @@ func (b *planner) describeFolder(f *folder) {
 	// The boxes move the saved files into a folder that takes the place of another.
 	_, takesOver := b.findSavedPlace(f, func(target, saved string) bool { return target == saved })
 	f.IsKept = f.IsKept || takesOver
+	isReadOnly := f.IsKept && b.reportKeptReadOnlyMounts(f)
 	switch {
+	case isReadOnly:
 	case f.IsKept && m.isUploaded:
 		b.AddNote(m.at, "compose.note.data-kept", "path", m.source.name)
 	case m.isUploaded:
@@ -229,11 +234,49 @@ func (b *planner) describeFolder(f *folder) {
 			b.AddNote(m.at, "compose.note.data-replaced", "path", m.source.name, "target", target)
 		}
 	case !f.IsKept && m.source.kind == sourceOutside:
-		b.AddNote(m.at, "compose.note.outside", "path", m.source.name)
+		b.AddNote(m.at, "compose.note.outside", "path", m.source.name, "target", f.uses[0].target())
 	case !f.IsKept && m.source.kind == sourceInside && !b.project.IsExport():
 		b.AddNote(m.at, "compose.note.not-uploaded", "path", m.source.name)
+	case !f.IsKept && m.source.kind != sourceInside:
+		b.reportEmptyVolume(f)
 	}
 	b.Folders = append(b.Folders, f.Folder)
+}
+
+// reportKeptReadOnlyMounts names the files of the project that a container can only read, such as its
+// settings. The user edits these, but an update does not copy them again. It reports whether all mounts
+// of the folder are of that kind.
+func (b *planner) reportKeptReadOnlyMounts(f *folder) (isAll bool) {
+	isAll = true
+	for _, use := range f.uses {
+		m := use.mount
+		if m.IsReadOnly && m.source.kind == sourceInside {
+			b.AddNote(m.at, "compose.note.read-only-kept", "path", m.source.name, "target", use.target())
+		} else {
+			isAll = false
+		}
+	}
+	return isAll
+}
+
+// reportEmptyVolume says how to bring the data that Docker keeps outside the project's folder.
+func (b *planner) reportEmptyVolume(f *folder) {
+	m, use := f.first, f.uses[0]
+	target := use.target()
+	if m.source.kind == sourceAnonymous {
+		b.AddNote(cmp.Or(m.at, use.container.at), "compose.note.unnamed-volume", "target", target)
+		return
+	}
+	key, name := "compose.note.volume", b.project.name+"_"+m.source.name
+	external := m.definition.field("external")
+	if external != nil && external.kind != kindNull && !strings.EqualFold(external.text, "false") {
+		key = "compose.note.external-volume"
+		name = m.source.name
+	}
+	if own := cmp.Or(m.definition.field("name"), external.field("name")); own != nil {
+		name = cmp.Or(own.text, name)
+	}
+	b.AddNote(m.at, key, "name", name, "target", target)
 }
 
 // findSavedPlace returns a target of a folder that matches one at which the same container has a data

@@ -22,9 +22,9 @@ func DefaultNames() []string {
 // loader holds the state of [Load].
 type loader struct {
 	*Project
-	files      Files
-	options    Options
-	remembered map[string]string // the variables of the installed program's compose file
+	rules
+	files   Files
+	options Options
 	// definitions has the top-level services, volumes, networks, secrets and configs of all files.
 	definitions map[string][]*node
 	// loosePaths has the path that each file stands for which was uploaded without its folder.
@@ -32,12 +32,18 @@ type loader struct {
 	// settingBytes is the size of the files whose content has become a setting.
 	settingBytes int
 
+	rootScope *scope // nil until the project's .env file has been read
+	// declaredName and boxVariablesChoice are the values of two top-level keys, or zero.
+	declaredName       string
+	boxVariablesChoice *node
+	usesProjectName    bool
+
 	marksLeft, valuesLeft, bytesLeft, workLeft, readsLeft int
 	isExhausted                                           bool
 }
 
-// Load reads a project. It reports every mistake in the project's [Report], and never fails.
-func Load(files Files, o Options) *Project {
+// load reads a project under one set of rules.
+func load(files Files, o Options, r rules) *loader {
 	l := &loader{
 		Project: &Project{
 			variables: map[string]string{},
@@ -45,9 +51,9 @@ func Load(files Files, o Options) *Project {
 			secrets:   secretFinder{identities: map[string]bool{}},
 			installed: o.Installed,
 		},
+		rules:       r,
 		files:       files,
 		options:     o,
-		remembered:  map[string]string{},
 		definitions: map[string][]*node{},
 		loosePaths:  map[string]string{},
 		marksLeft:   maxValues,
@@ -71,18 +77,23 @@ func Load(files Files, o Options) *Project {
 		envFiles = nameEnvFile(".env")
 	}
 	s := l.newScope(root.scope.dir, envFiles, root.scope)
+	l.rootScope = s
+	if name := l.chosenProjectName(); name != "" && l.isDocker {
+		l.variables[projectNameVariable] = name
+	}
 	names := l.composeFiles(s)
 	if len(names) == 0 {
 		l.AddProblem(Position{}, "compose.problem.no-file")
-		return l.Project
+		return l
 	}
 	l.File = Shorten(names[0])
 	l.loadFiles(root, names, s, 0)
+	l.reportUnusedOverrides(names)
 	if !l.isExhausted {
 		l.readServices(s)
 	}
 	l.reportUnusedVariables()
-	return l.Project
+	return l
 }
 
 // reportUnusedVariables names the variables that the user has set in vain. After a problem, some
@@ -95,15 +106,13 @@ func (l *loader) reportUnusedVariables() {
 	}
 }
 
-// recall takes over the variables of the installed program, and the passwords in its commands.
+// recall takes over which variables of the installed program are secret, and the passwords in its
+// commands.
 func (l *loader) recall(placeholders []circlestate.Variable) {
 	for _, v := range placeholders {
 		if name, ok := strings.CutPrefix(v.Name, markedPrefix); ok && v.Value != "" {
-			l.remembered[name] = v.Value
 			l.isMarked[name] = true
-		} else if name, ok := strings.CutPrefix(v.Name, RememberedPrefix); ok && v.Value != "" {
-			l.remembered[name] = v.Value
-		} else if v.IsSecret {
+		} else if v.IsSecret && !strings.HasPrefix(v.Name, RememberedPrefix) {
 			l.secrets.learnSecret(v.Value)
 		}
 	}
@@ -130,10 +139,42 @@ func (l *loader) composeFiles(s *scope) []string {
 	if len(l.options.ComposeFiles) > 0 {
 		return l.options.ComposeFiles
 	}
-	if list := s.variables["COMPOSE_FILE"]; list != "" {
-		return strings.FieldsFunc(list, func(r rune) bool { return r == ':' || r == ';' })
+	if names := s.listedFiles(); len(names) > 0 {
+		return names
 	}
 	return DefaultFiles(l.files, ".")
+}
+
+// listedFiles returns the files that the variable COMPOSE_FILE names.
+func (s *scope) listedFiles() []string {
+	return strings.FieldsFunc(s.variables["COMPOSE_FILE"], func(r rune) bool { return r == ':' || r == ';' })
+}
+
+// reportUnusedOverrides names the files that a plain "docker compose up" applies to the first of the
+// given files, but that are not among them.
+func (l *loader) reportUnusedOverrides(names []string) {
+	var usual []string
+	for _, name := range l.rootScope.listedFiles() {
+		usual = append(usual, path.Join(l.rootScope.dir, name))
+	}
+	if usual == nil {
+		for _, name := range DefaultNames() {
+			usual = append(usual, path.Join(l.rootScope.dir, name))
+		}
+	}
+	if !slices.Contains(usual, path.Clean(names[0])) {
+		return
+	}
+	isListed := len(l.rootScope.listedFiles()) > 0
+	for _, name := range usual {
+		if !isListed {
+			name = path.Join(path.Dir(name), strings.Replace(path.Base(name), ".", ".override.", 1))
+		}
+		isUsed := slices.ContainsFunc(names, func(used string) bool { return path.Clean(used) == name })
+		if !isUsed && fs.ValidPath(name) && l.exists(name) {
+			l.AddNote(Position{}, "compose.note.override", "file", name)
+		}
+	}
 }
 
 // DefaultFiles returns the compose file and the override that Docker Compose would find in a folder.
@@ -245,23 +286,39 @@ func nameEnvFile(name string) []*node {
 	return []*node{{kind: kindScalar, text: name, scope: &scope{dir: "."}}}
 }
 
-// loadFiles adds the definitions of a compose file and its overrides.
-func (l *loader) loadFiles(at *node, names []string, s *scope, depth int) {
+// loadFiles returns a compose file merged with its overrides and with what they include, or nil.
+func (l *loader) loadFiles(at *node, names []string, s *scope, depth int) *node {
 	var merged *node
 	for _, name := range names {
 		for _, document := range l.readDocuments(at, ".", name, s) {
-			merged = l.merge(merged, l.resolveServices(document, depth))
+			merged = l.merge(merged, l.resolveServices(l.importIncludes(document, depth), depth))
 		}
 	}
 	if merged == nil {
-		return
+		return nil
 	}
-	l.readKeys(dropReset(merged), keys{
-		"include":  func(n *node) { l.include(n, depth) },
-		"x-redhen": l.readExtension,
-	}.with("services volumes networks secrets configs", l.define).
+	merged = withoutTags(merged)
+	readElsewhere := func(*node) {}
+	known := keys{"include": readElsewhere, "x-redhen": l.readExtension}.
+		with(strings.Join(definitionSections, " "), readElsewhere).
 		with("version name", l.noEffect).
-		with("models jobs", l.refuse("compose.problem.unsupported")))
+		with("models jobs", l.refuse("compose.problem.unsupported"))
+	if depth == 0 {
+		known.with(strings.Join(definitionSections, " "), func(n *node) { l.definitions[n.key] = l.mapping(n) })
+		known["name"] = l.readName
+		known[BoxVariablesKey] = func(n *node) { l.boxVariablesChoice = n }
+	}
+	l.readKeys(merged, known)
+	return merged
+}
+
+// readName takes note of the project's name, and asks for the variables in it that may stay empty.
+func (l *loader) readName(n *node) {
+	l.declaredName = n.text
+	for _, q := range n.unset {
+		q.IsRequired = false
+		l.ask(q)
+	}
 }
 
 func (l *loader) readDocuments(at *node, dir, typed string, s *scope) (documents []*node) {
@@ -279,75 +336,9 @@ func (l *loader) readDocuments(at *node, dir, typed string, s *scope) (documents
 	return documents
 }
 
-// define adds the entries of a top-level section. Two files may declare the same volume or network.
-func (l *loader) define(section *node) {
-	isDefined := map[string]bool{}
-	for _, n := range l.definitions[section.key] {
-		isDefined[n.key] = true
-	}
-	for _, n := range l.mapping(section) {
-		if isDefined[n.key] && section.key != "volumes" && section.key != "networks" {
-			l.AddProblem(n.Position, "compose.problem.twice", "key", keyName(n))
-		} else {
-			l.definitions[section.key] = append(l.definitions[section.key], n)
-		}
-	}
-}
-
 // definition returns an entry of a top-level section, or nil.
 func (l *loader) definition(section, name string) *node {
 	return (&node{kind: kindMapping, items: l.definitions[section]}).field(name)
-}
-
-func (l *loader) include(list *node, depth int) {
-	for _, item := range l.list(list) {
-		var paths, envFiles []*node
-		var dir *node
-		if item.kind == kindMapping {
-			l.readKeys(item, keys{
-				"path":              func(n *node) { paths = oneOrMany(n) },
-				"env_file":          func(n *node) { envFiles = oneOrMany(n) },
-				"project_directory": func(n *node) { dir = n },
-			})
-		} else {
-			paths = []*node{item}
-		}
-		if len(paths) == 0 {
-			l.rejectValue(item)
-		} else if depth >= maxNesting {
-			l.reject(item, "compose.problem.cycle")
-		} else {
-			l.includeProject(paths, dir, envFiles, depth+1)
-		}
-	}
-}
-
-func oneOrMany(n *node) []*node {
-	if n.kind == kindList {
-		return n.items
-	}
-	return []*node{n}
-}
-
-func (l *loader) includeProject(paths []*node, dirValue *node, envFiles []*node, depth int) {
-	var names []string
-	for _, n := range paths {
-		name, isInside := l.resolvePath(n.scope.dir, l.text(n))
-		if !isInside {
-			l.reject(n, "compose.problem.outside")
-			return
-		}
-		names = append(names, name)
-	}
-	dir, isInside := path.Dir(names[0]), true
-	if dirValue != nil {
-		dir, isInside = l.resolvePath(dirValue.scope.dir, l.text(dirValue))
-	}
-	if !isInside {
-		l.reject(dirValue, "compose.problem.outside")
-		return
-	}
-	l.loadFiles(paths[0], names, l.newScope(dir, envFiles, paths[0].scope), depth)
 }
 
 // resolveServices returns a document whose services are normalized, and have what they extend.
@@ -392,7 +383,11 @@ func (l *loader) extend(service, services *node, depth int) *node {
 		}
 		return service
 	}
-	return l.merge(l.extend(base, services, depth+1), service)
+	base = l.extend(base, services, depth+1)
+	if l.isDocker { // the tags of a service do not apply to those that extend it
+		base = withoutTags(base)
+	}
+	return l.merge(base, service)
 }
 
 // readServicesOf returns the services of the file that extends names. They use the variables of the

@@ -34,7 +34,7 @@ func TestPlan_TypicalProject(t *testing.T) {
 			Aliases:   []string{"wiki_server"},
 			User:      "1000:1000",
 			Mounts:    []circlestate.Mount{{Folder: "wiki", Target: "/data"}},
-			Files:     []circlestate.File{{Target: "/etc/wiki.conf", Content: "title = Hens\n", Mode: 0o444}},
+			Files:     []circlestate.File{{Target: "/etc/wiki.conf", Content: "title = Hens\n", Mode: 0o444, IsLiteral: true}},
 			DependsOn: []circlestate.Dependency{{Container: "db", Condition: circlestate.ConditionHealthy}, {Container: "cache"}},
 		},
 	}, {
@@ -63,7 +63,8 @@ func TestPlan_TypicalProject(t *testing.T) {
 	if plan.Folders[0].Upload != "wiki" {
 		t.Errorf("the folders are %+v", plan.Folders)
 	}
-	wantList(t, places(plan.Notes), "compose.yaml:1 no-effect", "compose.yaml:4 networks", "compose.yaml:19 time-zone", "compose.yaml:22 port")
+	wantList(t, places(plan.Notes), ":0 restarts", "compose.yaml:1 no-effect", "compose.yaml:4 networks", "compose.yaml:19 time-zone",
+		"compose.yaml:22 port", "compose.yaml:28 unnamed-volume")
 }
 
 func TestLoad_ReportsAllProblemsWithTheirLines(t *testing.T) {
@@ -149,8 +150,8 @@ configs: {motd: {content: "Hello $WHO"}}
 	wantList(t, describeMounts(plan.Program), "app:/files=base_files", "app:/own=other", "db:/var/lib/postgresql/data=db_pg")
 	wantList(t, []string{app.User, db.ImageName, fmt.Sprint(app.Args, plan.Program.Port)}, "", "postgres:17", "[late] 81")
 	want := []circlestate.File{
-		{Target: "/run/secrets/key", Content: "abcdefgh\n", IsSecret: true},
-		{Target: "/etc/motd", Content: "Hello outer", Mode: 0o440, UID: 33},
+		{Target: "/run/secrets/key", Content: "abcdefgh\n", IsSecret: true, IsLiteral: true},
+		{Target: "/etc/motd", Content: "Hello outer", Mode: 0o440, UID: 33, IsLiteral: true},
 	}
 	if diff := cmp.Diff(want, app.Files); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
@@ -213,7 +214,7 @@ func TestLoad_RefusesOversizedInputWithLittleMemory(t *testing.T) {
 		want  string
 	}{
 		"one byte too many": {folderOf{"compose.yaml": strings.Repeat("#", MaxFileBytes+1)}, "too-large"},
-		"five containers":   {folderOf{"compose.yaml": "services: {a: &a {image: a}, b: *a, c: *a, d: *a, e: *a}"}, "too-many"},
+		"nine containers":   {withContainers(9), "too-many"},
 		"alias bomb":        {folderOf{"compose.yaml": aliases}, "too-complex"},
 		"alias in itself":   {folderOf{"compose.yaml": "a: &a {<<: *a, b: *a}"}, "too-complex"},
 		"long aliases":      {folderOf{"compose.yaml": "a: &a " + strings.Repeat("x", 900_000) + "\nb: [" + strings.Repeat("*a,", 9000) + "]"}, "too-complex"},
@@ -352,7 +353,7 @@ func TestLoad_IgnoresNoKeyOfTheSpecification(t *testing.T) {
 	const used = "services: {app: {image: app, ports: ['80'], KINDs: [x]}}\nKINDs: {x: {@}}"
 	schema := readSchemaKeys(t)
 	for definition, text := range map[string]string{
-		"top":                               "{@}",
+		"top":                               base + "@",
 		"container_spec":                    service("@"),
 		"workload_spec":                     service("@"),
 		"service":                           "services: {app: {image: app, @}}",
@@ -402,6 +403,8 @@ func FuzzLoad(f *testing.F) {
 	f.Add("services: {a: {image: a, ports: [{target: 80}], secrets: [s], tmpfs: '/t:size=1m', volumes_from: [b], links: ['b:c']},\n"+
 		"  b: {image: b, volumes: ['.:/a', './wiki/x.db:/x.db', {type: tmpfs, target: /t}], entrypoint: '', command: 'x --password=${P}'}}\n"+
 		"secrets: {s: {file: .env}}", "P=\"a b\"")
+	f.Add("name: ${P}\nx-redhen-variables: true\nservices: {a: {image: a, command: 'a b-a-1 | c', environment: {A: 010}, label_file: .env,\n"+
+		"  labels: [traefik.port=80, 'traefik.http.routers.a.middlewares=a,b']}}", "P=b")
 	f.Fuzz(func(t *testing.T, yaml, env string) {
 		files := wikiFiles()
 		files["compose.yaml"], files[".env"] = yaml, env

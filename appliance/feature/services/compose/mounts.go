@@ -40,6 +40,8 @@ type mount struct {
 	// upload describes the uploaded file or folder at the source, if isUploaded is set.
 	upload     FileInfo
 	isUploaded bool
+	// definition is the top-level entry of a named volume.
+	definition *node
 }
 
 var (
@@ -117,6 +119,7 @@ func (l *loader) readMount(c *container, item *node) {
 		l.reject(spec.at, "compose.problem.undefined", "name", spec.from, "section", "volumes")
 	default:
 		m.source = source{sourceVolume, spec.from}
+		m.definition = l.definition("volumes", spec.from)
 		m.Subpath = strings.TrimPrefix(path.Clean("/"+spec.below), "/")
 		c.mounts = append(c.mounts, m)
 	}
@@ -257,7 +260,7 @@ func (l *loader) addFileMount(c *container, m mount, at *node) {
 			if m.upload.IsLoose && strings.HasPrefix(string(content), "#!") { // a browser sends no permissions
 				mode = 0o555
 			}
-			c.Files = append(c.Files, circlestate.File{Target: m.Target, Content: string(content), Mode: mode})
+			c.Files = append(c.Files, circlestate.File{Target: m.Target, Content: string(content), Mode: mode, IsLiteral: l.omitsBoxVariables})
 			return
 		}
 	}
@@ -324,7 +327,7 @@ func (l *loader) shareVolumes(c *container, item *node) {
 // readFileReference reads an item of a service's secrets or configs.
 func (l *loader) readFileReference(c *container, item *node) {
 	section, name := item.key, item
-	f := circlestate.File{IsSecret: section == "secrets"}
+	f := circlestate.File{IsSecret: section == "secrets", IsLiteral: l.omitsBoxVariables}
 	if item.kind == kindMapping {
 		l.readKeys(item, keys{
 			"source": func(n *node) { name = n },
@@ -385,9 +388,11 @@ func (l *loader) addDefinedFile(c *container, f circlestate.File, definition *no
 			l.ask(Question{Position: variable.Position, Variable: Shorten(variable.text), IsRequired: true, IsSecret: f.IsSecret})
 		}
 		f.Content = value
+		f.IsLiteral = f.IsLiteral && !hasBoxVariable(value)
 	case content != nil:
 		f.Content = l.text(content)
 		f.IsSecret = len(content.secrets) > 0
+		f.IsLiteral = f.IsLiteral && !content.usesBoxVariable
 	case definition.field("external") == nil:
 		l.rejectValue(definition)
 	}

@@ -1,6 +1,8 @@
 package compose
 
 import (
+	"cmp"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,7 +22,10 @@ type port struct {
 	number      int
 	isPublished bool // it stands under ports, and not under expose
 	isSingleTCP bool
+	isLocal     bool // it is published only to Docker's own machine
 }
+
+var loopbackAddress = regexp.MustCompile(`^(127\.|\[?::1\b|localhost)`)
 
 func (l *loader) networkKeys(c *container) keys {
 	return keys{
@@ -61,6 +66,8 @@ func (l *loader) readNetworks(c *container, n *node) {
 		}
 	}
 	for _, network := range l.mapping(n) {
+		external := l.definition("networks", network.key).field("external")
+		c.isBehindProxy = c.isBehindProxy || (external != nil && external.text != "false")
 		l.readKeys(network, keys{"aliases": aliases}.
 			with("ipv4_address ipv6_address link_local_ips", l.refuse("compose.problem.address")).
 			with("interface_name mac_address driver_opts priority gw_priority use_service_name_alias", l.noEffect))
@@ -70,19 +77,21 @@ func (l *loader) readNetworks(c *container, n *node) {
 func (l *loader) readPorts(c *container, n *node) {
 	for _, item := range l.shortList(n) {
 		target, protocol := item, ""
+		address := cmp.Or(item.field("host_ip"), item).text
 		if item.kind == kindMapping {
 			l.readKeys(item, keys{
 				"target":   func(n *node) { target = n },
 				"protocol": func(n *node) { protocol = l.text(n) },
 			}.with("name mode host_ip published app_protocol", l.noEffect))
 		}
-		p, ok := parsePort(l.text(target), protocol)
+		p, ok := parsePort(l.text(target.asTyped()), protocol)
 		if !ok {
 			l.rejectValue(target)
 			continue
 		}
 		p.Position = item.Position
 		p.isPublished = n.key == "ports"
+		p.isLocal = loopbackAddress.MatchString(address)
 		c.ports = append(c.ports, p)
 	}
 }

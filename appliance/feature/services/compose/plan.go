@@ -69,6 +69,9 @@ type planner struct {
 // containers. Plan may be called once.
 func (p *Project) Plan(images map[string]Image, choices Choices) Plan {
 	b := &planner{Plan: Plan{Report: p.Report}, project: p, images: images, choices: choices}
+	if p.record != nil {
+		b.Program.Compose = *p.record
+	}
 	b.chooseEndpoint()
 	b.planFolders()
 	var containers []circlestate.Container
@@ -102,6 +105,9 @@ func (b *planner) finishContainer(c *container) circlestate.Container {
 		out.Env = append(out.Env, v)
 	}
 	out.Env = b.keepSecrets(c, out.Env)
+	if c.restartAt == (Position{}) && c != b.containers[0] {
+		b.AddNote(Position{}, "compose.note.restarts")
+	}
 	for _, v := range out.Env {
 		b.adviseOnVariable(c, v)
 	}

@@ -58,7 +58,7 @@ func TestPlan_ChoosesTheEndpoint(t *testing.T) {
 		want    string
 	}{
 		{a: "ports: ['5432:5432']", b: "ports: ['80:3000', '443:3443', '53:53/udp']", want: "b:3000"},
-		{a: "expose: [9000]", b: "ports: ['[::1]:1:5006/tcp']", want: "b:5006"},
+		{a: "expose: [9000]", b: "ports: ['[::]:1:5006/tcp']", want: "b:5006"},
 		{a: "expose: [9000]", want: "a:9000"},
 		{a: "ports: [9090, 8080]", want: "a:8080"},
 		{a: "ports: [9090, 9091]", want: "unclear"},
@@ -130,7 +130,7 @@ func TestPlan_UpdateLosesNoDataFolderOrSecret(t *testing.T) {
 	plan := update(web+"  db: {image: postgres, volumes: ['data:/var/lib/postgresql/data']}", Choices{})
 	wantList(t, describeMounts(plan.Program), "web:/data=data", "web:/extra=extra", "db:/var/lib/postgresql/data=data-2")
 	wantList(t, describeEnv(plan.Program.Containers()[0]), "LICENCE!a", "SMTP!c")
-	wantList(t, places(plan.Notes), ":0 folder-kept", "compose.yaml:2 secret-kept", "compose.yaml:2 secret-changes")
+	wantList(t, places(plan.Notes), ":0 folder-kept", ":0 restarts", "compose.yaml:2 secret-kept", "compose.yaml:2 secret-changes", "compose.yaml:3 volume")
 
 	installed = plan.Program
 	plan = update(web+"  db: {image: postgres, volumes: ['./moved:/var/lib/postgresql/data']}", Choices{})

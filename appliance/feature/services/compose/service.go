@@ -1,12 +1,16 @@
 package compose
 
 import (
+	"cmp"
 	"maps"
 	"math"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/mattn/go-shellwords"
 
 	"redhen/appliance/feature/services/settingtext"
 	"redhen/raftnode/fsm/circlestate"
@@ -28,6 +32,10 @@ type container struct {
 	commandSecrets  []string // the values of the secret variables in its commands
 	memoryMiB       int
 	pullPolicy      string
+
+	route *route // nil unless Traefik sent visitors to the container
+	// isBehindProxy says that another reverse proxy may have done so.
+	isBehindProxy bool
 }
 
 // sharedVolumes is an entry of volumes_from.
@@ -57,14 +65,16 @@ func (l *loader) readServices(s *scope) {
 			active = append(active, n)
 		}
 	}
-	const most = circlestate.MaxProgramContainers
-	if len(active) > most {
+	most := circlestate.ContainerLimit(l.options.FormatLevel)
+	if len(active) > most && len(active) <= circlestate.MaxProgramContainers {
+		l.AddProblem(active[most].Position, "compose.problem.too-many-outdated", "n", len(active), "most", most)
+	} else if len(active) > most {
 		l.AddProblem(active[most].Position, "compose.problem.too-many", "n", len(active), "most", most)
 	} else if len(active) == 0 && len(l.Problems) == 0 {
 		l.AddProblem(Position{File: l.File}, "compose.problem.no-services")
 	}
 	// The containers beyond the limit are read too, so that the user can choose which to remove.
-	for _, n := range active[:min(len(active), 4*most)] {
+	for _, n := range active[:min(len(active), 2*circlestate.MaxProgramContainers)] {
 		l.containers = append(l.containers, l.readService(n))
 	}
 	l.readDefinitions()
@@ -103,13 +113,30 @@ func (l *loader) readService(n *node) *container {
 	maps.Copy(known, l.processKeys(c))
 	maps.Copy(known, l.networkKeys(c))
 	maps.Copy(known, l.storageKeys(c))
-	l.readEnvFiles(c, n.field("env_file"))
-	l.readKeys(n, known.with("env_file profiles", func(*node) {}))
-	if build := n.field("build"); c.imageAt == (Position{}) && (build == nil || build.kind == kindNull) {
-		l.AddProblem(n.Position, "compose.problem.no-image", "name", keyName(n))
+	l.readEnvFiles(c, n)
+	l.readKeys(n, known.with("env_file profiles build", func(*node) {}))
+	policy := n.field("deploy").field("restart_policy").field("condition")
+	if l.isDocker && policy != nil && policy.kind != kindNull { // it precedes "restart", wherever that stands
+		l.readRestart(c, policy)
 	}
+	l.readLabels(c, n)
+	l.checkImage(c, n.field("build"))
 	l.checkSize(c)
 	return c
+}
+
+// checkImage ensures that a container names an image. Docker Compose also tries to pull an image
+// before it builds one.
+func (l *loader) checkImage(c *container, build *node) {
+	hasImage, hasBuild := c.imageAt != (Position{}), build != nil && build.kind != kindNull
+	switch {
+	case hasImage && hasBuild:
+		l.AddNote(build.Position, "compose.note.build", "name", c.Name)
+	case hasBuild:
+		l.AddProblem(build.Position, "compose.problem.build")
+	case !hasImage:
+		l.AddProblem(c.at, "compose.problem.no-image", "name", keyName(&node{key: c.Name}))
+	}
 }
 
 // checkSize refuses a container that cannot fit into a program, before more time is spent on it.
@@ -169,9 +196,7 @@ func (l *loader) readImage(c *container, n *node) {
 
 func (l *loader) readPullPolicy(c *container, n *node) {
 	c.pullPolicy = l.text(n)
-	if c.pullPolicy == "build" {
-		l.reject(n, "compose.problem.build")
-	} else if !slices.Contains([]string{"always", "never", "missing", "if_not_present"}, c.pullPolicy) {
+	if !slices.Contains([]string{"always", "never", "missing", "if_not_present"}, c.pullPolicy) {
 		l.noEffect(n)
 	}
 }
@@ -185,11 +210,28 @@ func (l *loader) words(c *container, n *node) (words []string) {
 	if n.kind == kindList {
 		return words
 	}
+	if words, ok := l.splitAsDocker(n); ok {
+		return words
+	}
 	words, _, err := settingtext.SplitWords(n.text)
 	if err != nil {
 		l.reject(n, "compose.problem.open-quote")
 	}
 	return words
+}
+
+// splitAsDocker splits a command with the library that Docker Compose uses. It reports false under the
+// former rules, and for a line that Docker Compose refuses.
+func (l *loader) splitAsDocker(n *node) (words []string, ok bool) {
+	if !l.isDocker {
+		return nil, false
+	}
+	var parser shellwords.Parser // the zero value runs nothing, and reads no variables
+	words, err := parser.Parse(n.text)
+	if err == nil && parser.Position >= 0 {
+		l.AddNote(n.Position, "compose.note.shell", "key", keyName(n))
+	}
+	return words, err == nil
 }
 
 func (l *loader) readCommand(c *container, n *node) {
@@ -214,7 +256,10 @@ func (l *loader) readEnvironment(c *container, n *node) {
 			continue
 		}
 		if v.kind != kindNull {
-			c.env[v.key] = v
+			c.env[v.key] = v.asTyped()
+			if v.asTyped().text != v.text && v.tag != "!!bool" {
+				l.AddNote(v.Position, "compose.note.number", "name", v.key)
+			}
 		} else if value, isSet := l.lookup(v.scope, v.key, true); isSet {
 			c.env[v.key] = &node{Position: v.Position, text: value}
 			if l.isSecretVariable(v.scope, v.key, value) {
@@ -222,13 +267,53 @@ func (l *loader) readEnvironment(c *container, n *node) {
 			}
 		} else {
 			l.ask(newQuestion(v.Position, v.key))
+			if l.isDocker { // the name also hides the value from an env file
+				delete(c.env, v.key)
+			}
 		}
 	}
 }
 
-func (l *loader) readEnvFiles(c *container, list *node) {
+// envFiles returns the items of env_file. Docker Compose reads a file that is named twice in its first
+// place.
+func (l *loader) envFiles(service *node) (items []*node) {
+	pathOf := func(item *node) string {
+		file := cmp.Or(item.field("path"), item)
+		return path.Join(file.scope.dir, file.text)
+	}
+	for _, item := range l.shortList(service.field("env_file")) {
+		i := slices.IndexFunc(items, func(other *node) bool { return pathOf(other) == pathOf(item) })
+		if i >= 0 && l.isDocker {
+			items[i] = item
+		} else {
+			items = append(items, item)
+		}
+	}
+	return items
+}
+
+// envFileScope returns the variables to which an env file can refer. Under Docker's rules, these
+// include those under the service's key "environment".
+func (l *loader) envFileScope(file, service *node) *scope {
+	s := *file.scope
+	if !l.isDocker {
+		return &s
+	}
+	s.variables = l.rootScope.variables // not those of an included project
+	if environment := service.field("environment"); environment != nil {
+		s.environment = map[string]string{}
+		for _, v := range environment.items {
+			if v.kind == kindScalar {
+				s.environment[v.key] = v.asTyped().text
+			}
+		}
+	}
+	return &s
+}
+
+func (l *loader) readEnvFiles(c *container, service *node) {
 	values := map[string]string{}
-	for _, item := range l.shortList(list) {
+	for _, item := range l.envFiles(service) {
 		file, isRequired, isRaw := item, true, false
 		if item.kind == kindMapping {
 			l.readKeys(item, keys{
@@ -246,7 +331,7 @@ func (l *loader) readEnvFiles(c *container, list *node) {
 		if ok && isRaw {
 			parseRawEnvFile(decodeText(content), values)
 		} else if ok {
-			l.parseEnvFile(name, decodeText(content), file.scope, values)
+			l.parseEnvFile(name, decodeText(content), l.envFileScope(file, service), values)
 		}
 		if len(values) > maxEnvLines {
 			l.exhaust(file.Position)

@@ -11,7 +11,6 @@ import (
 func (l *loader) unsupportedKeys(c *container) keys {
 	const privileges = "compose.problem.privileges"
 	return keys{
-		"build":        func(n *node) { l.AddProblem(n.Position, "compose.problem.build") },
 		"scale":        l.refuseUnless("compose.problem.copies", "1"),
 		"cap_add":      l.readCapabilities,
 		"security_opt": func(n *node) { l.readSecurityOptions(c, n) },

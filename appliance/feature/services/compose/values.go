@@ -130,7 +130,7 @@ func (l *loader) boolean(n *node) bool {
 
 // number returns an integer from 0 to most.
 func (l *loader) number(n *node, most int) int {
-	value, err := strconv.Atoi(l.text(n))
+	value, err := strconv.Atoi(l.text(n.asTyped()))
 	if err != nil || value < 0 || value > most {
 		l.rejectValue(n)
 		return 0

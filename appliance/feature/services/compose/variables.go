@@ -29,7 +29,8 @@ var (
 	// boxVariables are replaced when a program starts, so they stay in its settings as they are.
 	boxVariables = strings.Fields(`REDHEN_URL REDHEN_HOST REDHEN_PORT REDHEN_ISSUER REDHEN_PUBLIC_S3_URL
 		REDHEN_CLIENT_ID REDHEN_CLIENT_SECRET REDHEN_BUCKET REDHEN_S3_HOST`)
-	// bucketVariables are like boxVariables, unless the user gives them a value.
+	// bucketVariables are like boxVariables, unless the user gives them a value or the program
+	// omits them.
 	bucketVariables = strings.Fields(`AWS_ENDPOINT_URL AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY
 		AWS_REGION AWS_DEFAULT_REGION AWS_EC2_METADATA_DISABLED`)
 
@@ -42,6 +43,8 @@ type scope struct {
 	dir        string // against which relative paths resolve
 	variables  map[string]string
 	hasEnvFile bool
+	// environment has a service's own variables, to which its env files can refer.
+	environment map[string]string
 	// isExport marks a file that a box has written. Its variables stand for secrets.
 	isExport bool
 }
@@ -68,6 +71,31 @@ func namesWithoutDefault(text string) map[string]bool {
 	return names
 }
 
+// variablesToRemember returns the variables of the installed program's compose file, except for those
+// that the uploaded files still define alike. Such a variable would otherwise also get its value where
+// it has had none, such as before its line in .env, or outside the included file that defines it.
+func variablesToRemember(files Files, o Options) map[string]string {
+	if o.Installed == nil {
+		return nil
+	}
+	remembered := map[string]string{}
+	for _, v := range o.Installed.Placeholders {
+		if name, ok := strings.CutPrefix(v.Name, markedPrefix); ok && v.Value != "" {
+			remembered[name] = v.Value
+		} else if name, ok := strings.CutPrefix(v.Name, RememberedPrefix); ok && v.Value != "" {
+			remembered[name] = v.Value
+		}
+	}
+	project := o.Installed.Compose
+	fresh := load(files, o, rules{isDocker: project.HasDockerRules, projectName: project.Name})
+	missing := maps.Clone(remembered)
+	maps.DeleteFunc(missing, func(name, value string) bool { return fresh.variables[name] == value })
+	if len(missing) > 0 && !fresh.rootScope.hasEnvFile { // the missing .env file may have defined the others too
+		return remembered
+	}
+	return missing
+}
+
 // suppliedValue returns the value that the user or the .env file gives a variable.
 func (l *loader) suppliedValue(s *scope, name string) (string, bool) {
 	value, isSet := l.options.Variables[name]
@@ -82,9 +110,13 @@ func (l *loader) lookup(s *scope, name string, isNeeded bool) (string, bool) {
 	if slices.Contains(boxVariables, name) {
 		return "${" + name + "}", true
 	}
+	if name == projectNameVariable && l.isDocker && l.rootScope != nil {
+		l.usesProjectName = true
+		return l.projectName, true
+	}
 	value, isSet := l.suppliedValue(s, name)
 	// A new .env file can unset a variable, but it cannot make the program lose a password.
-	earlier, isRemembered := l.remembered[name]
+	earlier, isRemembered := l.options.remembered[name]
 	isPassword := isSecret(name, earlier) || l.isMarked[name]
 	if isRemembered && (isPassword && value == "" || !isSet && (isNeeded || !s.hasEnvFile)) {
 		l.AddNote(Position{}, "compose.note.variable-kept", "name", name)
@@ -97,9 +129,9 @@ func (l *loader) lookup(s *scope, name string, isNeeded bool) (string, bool) {
 		return value, true
 	case name == "PWD":
 		return ".", true
-	case name == "COMPOSE_PROJECT_NAME":
+	case name == projectNameVariable && !l.isDocker:
 		return l.options.Name, true
-	case (isNeeded || s.isExport) && slices.Contains(bucketVariables, name):
+	case (isNeeded || s.isExport) && !l.omitsBoxVariables && slices.Contains(bucketVariables, name):
 		return "${" + name + "}", true
 	}
 	return "", false
@@ -141,6 +173,7 @@ func (l *loader) substitute(n *node, raw string, missing []Question) (err error)
 		if !l.spend(&l.bytesLeft, len(value), n.Position) {
 			return "", true
 		}
+		n.usesBoxVariable = n.usesBoxVariable || hasBoxVariable(value)
 		if l.isSecretVariable(n.scope, name, value) {
 			n.secrets = append(n.secrets, value)
 		}
@@ -152,6 +185,9 @@ func (l *loader) substitute(n *node, raw string, missing []Question) (err error)
 	}, template.WithoutLogging)
 	return err
 }
+
+// hasBoxVariable reports whether the value of a variable has one of the boxVariables.
+func hasBoxVariable(value string) bool { return strings.Contains(value, "${REDHEN_") }
 
 func (l *loader) isSecretVariable(s *scope, name, value string) bool {
 	isMarked := s.isExport || l.isMarked[name]
@@ -185,7 +221,10 @@ func (l *loader) parseEnvFile(file, text string, s *scope, values map[string]str
 	}
 	needed := namesWithoutDefault(text)
 	err := dotenv.ParseWithFormat(strings.NewReader(text+"\n"), "", values, func(name string) (string, bool) {
-		value, isSet := values[name]
+		value, isSet := s.environment[name]
+		if !isSet {
+			value, isSet = values[name]
+		}
 		if _, isSupplied := l.suppliedValue(s, name); isSupplied || value == "" { // the file's own value precedes a remembered one
 			if outer, isSetOutside := l.lookup(s, name, needed[name] && !isSet); isSetOutside {
 				value, isSet = outer, true

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"fmt"
 	"io"
 	"regexp"
 	"slices"
@@ -39,10 +40,16 @@ type node struct {
 	text  string  // of a scalar
 	items []*node // of a list or a mapping
 	tag   string
-	scope *scope
+	// typed is the text that Docker Compose makes of a number, a boolean or a date, such as "8" for 010.
+	// It is empty for other values, and under the former rules.
+	typed string
+	// isPairList marks a mapping that Docker Compose holds as a list of NAME=VALUE.
+	isPairList bool
+	scope      *scope
 
-	secrets []string   // the values of the secret variables in text
-	unset   []Question // the variables in text that have no value
+	usesBoxVariable bool       // text has a placeholder that the box replaces at each start
+	secrets         []string   // the values of the secret variables in text
+	unset           []Question // the variables in text that have no value
 }
 
 // field returns the value of a key in a mapping, or nil. The receiver may be nil.
@@ -62,6 +69,21 @@ func (n *node) withItems(k kind, items ...*node) *node {
 	return &node{Position: n.Position, kind: k, key: n.key, items: items, tag: n.tag, scope: n.scope}
 }
 
+// asTyped returns a scalar with the text that Docker Compose makes of it.
+func (n *node) asTyped() *node {
+	if n == nil || n.typed == "" {
+		return n
+	}
+	converted := *n
+	converted.text = n.typed
+	return &converted
+}
+
+// withText returns a field with a fixed text in the place of n.
+func (n *node) withText(key, text string) *node {
+	return &node{Position: n.Position, kind: kindScalar, key: key, text: text, scope: n.scope}
+}
+
 // withKey returns n under another key.
 func (n *node) withKey(key string) *node {
 	renamed := *n
@@ -77,8 +99,10 @@ func decodeText(content []byte) string {
 
 var (
 	// webSpace matches the no-break and invisible spaces of web pages where YAML needs plain ones.
-	webSpace  = regexp.MustCompile(`(?m)(?:^|[:-])[ \x{a0}\x{200b}\x{feff}]+`)
-	codeFence = regexp.MustCompile("(?m)\\A\\s*```[a-z]*[ ]*$|^[ ]*```\\s*\\z")
+	webSpace = regexp.MustCompile(`(?m)(?:^|[:-])[ \x{a0}\x{200b}\x{feff}]+`)
+	// specialSpaceInValue matches such a space that webSpace may find within a value.
+	specialSpaceInValue = regexp.MustCompile(`(?m)^[^#\n]*(?::[ \x{a0}]|=).*[:-] *[\x{a0}\x{200b}\x{feff}]`)
+	codeFence           = regexp.MustCompile("(?m)\\A\\s*```[a-z]*[ ]*$|^[ ]*```\\s*\\z")
 	// valueMark matches what can begin a YAML value, so the matches limit the parser's memory.
 	valueMark      = regexp.MustCompile(`[,\[{]|[:?-](?:\s|\x{85}|\x{2028}|\x{2029})`)
 	tabIndentation = regexp.MustCompile(`(?m)^ *\t[ \t]*[^#\s]`)
@@ -103,6 +127,9 @@ func cleanPasted(text string) string {
 
 // parse returns the documents of a YAML file.
 func (l *loader) parse(file, text string, s *scope) (documents []*node) {
+	if loc := specialSpaceInValue.FindStringIndex(text); loc != nil {
+		l.AddNote(Position{file, 1 + strings.Count(text[:loc[1]], "\n")}, "compose.note.spaces")
+	}
 	text = cleanPasted(text)
 	if !l.spend(&l.marksLeft, len(valueMark.FindAllStringIndex(text, maxValues+1)), Position{File: file}) {
 		return nil
@@ -151,6 +178,8 @@ type converter struct {
 	*loader
 	file  string
 	scope *scope
+	// ignoresTags is set within a value that has the tag !override, where Docker Compose looks for no more.
+	ignoresTags bool
 }
 
 func (c converter) convert(y *yaml.Node, key string, line, depth int) *node {
@@ -161,13 +190,19 @@ func (c converter) convert(y *yaml.Node, key string, line, depth int) *node {
 	if !c.spend(&c.valuesLeft, 1, n.Position) || !c.spend(&c.bytesLeft, len(key)+len(y.Value), n.Position) {
 		return n
 	}
+	if c.ignoresTags && (y.Tag == "!reset" || y.Tag == "!override") {
+		n.tag = ""
+	}
+	c.ignoresTags = c.ignoresTags || (c.isDocker && y.Tag == "!override")
 	switch {
 	case y.Kind == yaml.AliasNode:
 		return c.convert(y.Alias, key, line, depth+1)
 	case y.Kind == yaml.SequenceNode:
 		n.kind = kindList
 		for _, item := range y.Content {
-			n.items = append(n.items, c.convert(item, key, item.Line, depth+1))
+			if !c.isDocker || c.ignoresTags || item.Tag != "!reset" {
+				n.items = append(n.items, c.convert(item, key, item.Line, depth+1))
+			}
 		}
 	case y.Kind == yaml.MappingNode:
 		n.kind = kindMapping
@@ -178,8 +213,23 @@ func (c converter) convert(y *yaml.Node, key string, line, depth int) *node {
 			c.AddProblem(n.Position, "compose.problem.quotes")
 		}
 		c.interpolate(n, y.Value)
+		if c.isDocker {
+			n.typed = typedText(y)
+		}
 	}
 	return n
+}
+
+// typedText returns what Docker Compose makes of a scalar that is no string, or else "".
+func typedText(y *yaml.Node) string {
+	var value any
+	if !slices.Contains([]string{"!!bool", "!!int", "!!float", "!!timestamp"}, y.Tag) || y.Decode(&value) != nil {
+		return ""
+	}
+	if y.Value == "-0" { // the YAML library of Docker Compose keeps the sign
+		return y.Value
+	}
+	return fmt.Sprint(value)
 }
 
 // convertFields returns the fields of a mapping, including those that the key "<<" merges into it.
@@ -203,9 +253,19 @@ func (c converter) convertFields(y *yaml.Node, depth int) (fields []*node) {
 			fields = append(fields, value)
 		}
 	}
+	resets := map[string]int{}
+	for i, f := range fields {
+		if c.isDocker && f.tag == "!reset" {
+			resets[f.key] = i
+		}
+	}
 	for _, other := range merged {
 		for _, f := range c.mapping(other) {
-			if !isSet[f.key] {
+			if i, isReset := resets[f.key]; isReset { // the tag removes earlier values, but not the merged one
+				fields[i] = f.withKey(f.key)
+				fields[i].tag = "!override"
+				delete(resets, f.key)
+			} else if !isSet[f.key] {
 				isSet[f.key] = true
 				fields = append(fields, f)
 			}
