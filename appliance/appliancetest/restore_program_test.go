@@ -116,6 +116,9 @@ secrets:
   key: {file: ./key.txt}
 `
 
+// secretFile has a placeholder, which a mounted file keeps.
+const secretFile = "sesame77 ${REDHEN_URL}"
+
 func TestRestore_KeepsTheSideContainersOfAComposeProgram(t *testing.T) {
 	var database atomic.Pointer[container.Spec]
 	program := func(ctx context.Context, spec container.Spec, l net.Listener, dial func(int) (net.Conn, error)) error {
@@ -134,7 +137,7 @@ func TestRestore_KeepsTheSideContainersOfAComposeProgram(t *testing.T) {
 	}
 	images := string(imagetest.Archive(t, imageOf("web", 1), imageOf("db", 2)))
 	rows := string(appliancetest.RandomBytes(3, 100_000))
-	files := string(imagetest.Files(t, map[string]string{"rows/table": rows, "key.txt": "sesame77"}))
+	files := string(imagetest.Files(t, map[string]string{"rows/table": rows, "key.txt": secretFile}))
 	synctest.Test(t, func(t *testing.T) {
 		features := func(b *appliancetest.Box) core.FeatureList {
 			return appliance.Features(appliance.Options{Services: services.Options{Machine: machines[b.Name]}})
@@ -153,10 +156,15 @@ func TestRestore_KeepsTheSideContainersOfAComposeProgram(t *testing.T) {
 		appliancetest.DestroyAll(w)
 
 		database.Store(nil)
-		allowNotes(t, w, backupstest.RestoreOntoNewBox(t, w, "new", dir, backupstest.AsKeeper("anna")))()
+		restored := backupstest.RestoreOntoNewBox(t, w, "new", dir, backupstest.AsKeeper("anna"))
+		allowNotes(t, w, restored)()
+		want := circlestate.ComposeProject{Name: "notes", HasDockerRules: true, OmitsBoxVariables: true, IsPortListed: true}
+		if got := testkit.Value(servicesOf(restored).ByName("notes")).Program.Compose; got != want {
+			t.Errorf("the program has the project %+v, want %+v", got, want)
+		}
 		w.WaitUntil("the database runs", time.Minute, func() bool { return database.Load() != nil })
 		spec := database.Load()
-		if !slices.Contains(spec.Env, "POSTGRES_PASSWORD=hunter22") || len(spec.Files) != 1 || spec.Files[0].Content != "sesame77" {
+		if !slices.Contains(spec.Env, "POSTGRES_PASSWORD=hunter22") || len(spec.Files) != 1 || spec.Files[0].Content != secretFile {
 			t.Errorf("the database has the variables %q and the files %+v", spec.Env, spec.Files)
 		}
 		if got, err := os.ReadFile(filepath.Join(spec.Volumes["/rows"], "table")); string(got) != rows {

@@ -125,11 +125,23 @@ func (s *composeSender) showPreview(ctx context.Context, isDryRun bool) (service
 		err = s.printResult(preview, func(w io.Writer) { writeComposePreview(w, preview) })
 	} else if !s.jsonOutput {
 		writeComposePreview(s.stderr, preview)
+	} else if preview.IsReady {
+		s.warnAboutAccess(preview)
 	}
 	if !preview.IsReady && !s.jsonOutput {
 		err = &api.Error{Code: "compose-refused", Message: "The compose file cannot be installed as it is."}
 	}
 	return preview, err
+}
+
+// warnAboutAccess prints the notes about protections that are lost, if the service is to become public.
+// The JSON result of an installation comes too late for these.
+func (s *composeSender) warnAboutAccess(preview service.ComposePreview) {
+	for _, group := range preview.NoteGroups {
+		if group.Subject == string(compose.GroupAccess) && s.request.Audience == service.AudiencePublic {
+			writeComposeNoteGroup(s.stderr, group)
+		}
+	}
 }
 
 func (s *composeSender) close(ctx context.Context) {
@@ -291,9 +303,7 @@ func writeComposePreview(w io.Writer, p service.ComposePreview) {
 	if len(p.Containers) > 0 {
 		fmt.Fprintf(w, "Limits: %s of memory, %s for data\n", settingtext.FormatMiB(p.MemoryMiB), settingtext.FormatMiB(p.DiskMiB))
 	}
-	for _, note := range p.Notes {
-		fmt.Fprintln(w, "Note:", note.Message)
-	}
+	writeComposeNotes(w, p)
 	for _, q := range p.Questions {
 		label, flag := "Note:", "--env "+q.Variable+"=VALUE"
 		if q.IsRequired {
@@ -316,6 +326,27 @@ func writeComposePreview(w io.Writer, p service.ComposePreview) {
 	}
 	if p.HasUnused {
 		fmt.Fprintln(w, "What the compose file no longer has is removed only with --remove-unused.")
+	}
+}
+
+// writeComposeNotes prints a few notes one by one, and many under the titles of their groups.
+func writeComposeNotes(w io.Writer, p service.ComposePreview) {
+	if !p.HasManyNotes() {
+		for _, note := range p.Notes {
+			fmt.Fprintln(w, "Note:", note.Message)
+		}
+		return
+	}
+	for _, group := range p.NoteGroups {
+		writeComposeNoteGroup(w, group)
+	}
+	fmt.Fprintln(w)
+}
+
+func writeComposeNoteGroup(w io.Writer, group service.ComposeNoteGroup) {
+	fmt.Fprintf(w, "\n%s:\n", group.Title)
+	for _, message := range group.Messages {
+		fmt.Fprintln(w, "  *", message)
 	}
 }
 

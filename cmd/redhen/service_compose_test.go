@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -18,6 +19,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"redhen/appliance/feature/services/image/imagetest"
+	"redhen/appliance/feature/services/service"
 	"redhen/provision/testtier/testkit"
 )
 
@@ -80,5 +82,22 @@ func TestServiceInstall_UploadsWhatTheComposeFileNeeds(t *testing.T) {
 		if code, _, _ := box.run(t, "--address anna@HOST service install s "+line, "sesame\n"); code != "usage" {
 			t.Errorf("%s ends with %q", line, code)
 		}
+	}
+}
+
+func TestComposePreview_GroupsManyNotes(t *testing.T) {
+	p := service.ComposePreview{
+		Notes:      []service.ComposeFinding{{Message: "One."}},
+		NoteGroups: []service.ComposeNoteGroup{{Title: "First", Messages: []string{"A.", "B."}}, {Title: "Second", Messages: []string{"C."}}},
+	}
+	var short, long, fromOlderBox strings.Builder
+	writeComposePreview(&short, p)
+	p.Notes = slices.Repeat(p.Notes, 6)
+	writeComposePreview(&long, p)
+	p.NoteGroups = nil
+	writeComposePreview(&fromOlderBox, p)
+	want := []string{"Note: One.\n", "\nFirst:\n  * A.\n  * B.\n\nSecond:\n  * C.\n\n", strings.Repeat("Note: One.\n", 6)}
+	if diff := cmp.Diff(want, []string{short.String(), long.String(), fromOlderBox.String()}); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
 	}
 }

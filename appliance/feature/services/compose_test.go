@@ -51,7 +51,7 @@ func TestComposePages_InstallUpdateAndExport(t *testing.T) {
 		const path = "/services/notes"
 		form := e.anna.Get("/programs").Click("@compose.title")
 		form.Submit("@compose.continue", "service", "notes").WantText("@compose.problem.no-file")
-		refused := form.Submit("@compose.continue", "service", "notes", "compose", notesCompose+"    privileged: true\n    build: .\n")
+		refused := form.Submit("@compose.continue", "service", "notes", "compose", notesCompose+"    privileged: true\n    build: .\n  own: {build: .}\n")
 		refused.WantText("compose.yaml, line 12", "@compose.problem.build", "<b>Choose one.").WantHTML("privileged: true")
 
 		data := string(imagetest.Files(t, map[string]string{"notes/diary": "dear"}))
@@ -241,5 +241,41 @@ func TestUploadData_LeavesAnInnerFolderThatTheArchiveLacks(t *testing.T) {
 		if files := upload("files/photo", "goose", "a.db", "more"); files["files/photo"] != "goose" || files["a.db/a.db"] != "more" {
 			t.Errorf("with files for the inner folders, the data is %q", files)
 		}
+	})
+}
+
+func TestComposePages_NameLostProtectionsAboveTheAudience(t *testing.T) {
+	project := imagetest.Files(t, map[string]string{"My Shop/images.tar": composeImages(t), "My Shop/compose.yaml": `services:
+  app:
+    image: test:v1
+    labels: [traefik.http.services.a.loadbalancer.server.port=3000, "traefik.http.routers.a.middlewares=<b>auth"]
+    volumes: ["rows:/data"]
+    tty: true
+  tool:
+    image: test:v11
+    ports: ["127.0.0.1:8081:8080"]
+    tty: true
+volumes: {rows: {}}
+`})
+	withProgramCircle(t, func(t *testing.T, e programEnv) {
+		preview := e.anna.PostMultipart("/programs/compose", "service", "notes", "files=shop.tar", string(project))
+		preview.WantText("@compose.group.access", "@compose.note.middleware|middleware=<b>auth|name=app", "@compose.serves|port=3000",
+			"@compose.group.left-out", "@compose.note.volume|name=myshop_rows|target=app:/data")
+		preview.WantInOrder("&lt;b&gt;auth", `name="audience"`, "myshop_rows", "<details>", "compose.yaml, lines 6, 10")
+	})
+}
+
+func TestCompose_GivesTheBucketOnlyOnRequest(t *testing.T) {
+	const yaml = "services: {web: {image: 'test:v1', ports: [3000], environment: ['LOGIN=${REDHEN_CLIENT_ID}', 'OWN=$${AWS_REGION}']}}\n"
+	images := composeImages(t)
+	withProgramCircle(t, func(t *testing.T, e programEnv) {
+		e.anna.PostMultipart("/programs/compose", "service", "notes", "compose", yaml, "files=images.tar", images).
+			Submit("@program.install.button", "service", "notes", "audience", "public")
+		e.runAtMill()
+		e.visit("GET", "", "").WantHTML("[LOGIN=notes OWN=${AWS_REGION}]")
+
+		e.anna.PostForm("/services/notes/compose", "compose", yaml+"x-redhen-variables: true").Submit("@program.update.button")
+		time.Sleep(time.Minute)
+		e.visit("GET", "", "").WantHTML("AWS_ENDPOINT_URL=http://240.0.0.1:9000", "REDHEN_CLIENT_SECRET=", "LOGIN=notes")
 	})
 }

@@ -82,6 +82,8 @@ func Files(service string, p circlestate.Program) (file, env []byte) {
 		"memory": fmt.Sprintf("%dM", p.MemoryMiB),
 		"disk":   fmt.Sprintf("%dM", p.DiskMiB),
 	}}
+	document.set("name", p.Compose.Name, p.Compose.Name != "")
+	document.set(compose.BoxVariablesKey, false, p.Compose.OmitsBoxVariables)
 	document.set("configs", j.configs, len(j.configs) > 0)
 	text := bytes.NewBufferString(j.instructions())
 	encoder := yaml.NewEncoder(text)
@@ -103,7 +105,9 @@ func (j *project) defineVariables() {
 	const withoutDefault = "REDHEN_ISSUER REDHEN_CLIENT_SECRET REDHEN_PUBLIC_S3_URL REDHEN_S3_HOST AWS_ENDPOINT_URL " +
 		"AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_REGION AWS_DEFAULT_REGION AWS_EC2_METADATA_DISABLED"
 	for name := range strings.FieldsSeq(withoutDefault) {
-		defaults[name] = ""
+		if !j.program.Compose.OmitsBoxVariables || !strings.HasPrefix(name, "AWS_") {
+			defaults[name] = ""
+		}
 	}
 	j.variables = map[string]string{}
 	for name, value := range defaults {
@@ -208,7 +212,7 @@ func restartPolicy(c circlestate.Container, isMain bool) string {
 func (j *project) environment(c circlestate.Container, isMain bool) object {
 	env := object{}
 	for _, name := range []string{"REDHEN_URL", "REDHEN_HOST", "REDHEN_PORT"} {
-		env.set(name, j.variables[name], isMain)
+		env.set(name, j.variables[name], isMain && !j.program.Compose.OmitsBoxVariables)
 	}
 	for _, v := range c.Env {
 		switch {
@@ -250,6 +254,8 @@ func (j *project) addConfigs(c circlestate.Container) (list []object) {
 		content := j.expand(f.Content)
 		if f.IsSecret {
 			content = j.secret(strings.ToUpper(c.Name + "_" + path.Base(f.Target)))
+		} else if f.IsLiteral {
+			content = literal(f.Content)
 		}
 		j.configs[name] = object{"content": content}
 		reference := object{"source": name, "target": literal(f.Target)}

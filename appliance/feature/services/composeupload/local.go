@@ -45,7 +45,16 @@ func (l *Local) stat(name string) (fs.FileInfo, error) {
 func (l *Local) ReadFile(name string) ([]byte, error) { return l.Root.ReadFile(name) }
 
 // Load reads a project, in order to learn which files it needs.
-func (l *Local) Load(o compose.Options) *compose.Project { return compose.Load(recorder{l}, o) }
+func (l *Local) Load(o compose.Options) *compose.Project {
+	o.Folder = l.folderName()
+	return compose.Load(recorder{l}, o)
+}
+
+// folderName returns the name of the folder, after which Docker Compose names the project.
+func (l *Local) folderName() string {
+	dir, _ := filepath.Abs(l.Root.Name()) // after an error, the name is "."
+	return filepath.Base(dir)
+}
 
 type recorder struct{ *Local }
 
@@ -81,10 +90,11 @@ func (l *Local) WriteProject(w io.Writer) error {
 		return l.err
 	}
 	out := tar.NewWriter(w)
+	records := map[string]string{folderRecord: l.folderName()}
 	for _, name := range l.used {
 		info, err := l.stat(name)
 		if err == nil {
-			err = l.writeEntry(out, name, info)
+			err = l.writeEntry(out, name, info, records)
 		}
 		if err != nil {
 			return err
@@ -108,7 +118,7 @@ func (l *Local) WriteFolders(w io.Writer, names []string) error {
 			if err != nil {
 				return err
 			}
-			return l.writeEntry(out, name, info)
+			return l.writeEntry(out, name, info, nil)
 		})
 		if err != nil {
 			return err
@@ -118,7 +128,7 @@ func (l *Local) WriteFolders(w io.Writer, names []string) error {
 }
 
 // writeEntry leaves out sockets, FIFOs and devices, which a snapshot does not have either.
-func (l *Local) writeEntry(out *tar.Writer, name string, info fs.FileInfo) (err error) {
+func (l *Local) writeEntry(out *tar.Writer, name string, info fs.FileInfo, records map[string]string) (err error) {
 	var link string
 	if kind := info.Mode().Type(); kind == fs.ModeSymlink {
 		link, err = l.Root.Readlink(name)
@@ -133,6 +143,7 @@ func (l *Local) writeEntry(out *tar.Writer, name string, info fs.FileInfo) (err 
 		return err
 	}
 	h.Name = name
+	h.PAXRecords = records
 	if err := out.WriteHeader(h); err != nil || h.Typeflag != tar.TypeReg {
 		return err
 	}

@@ -2,6 +2,7 @@ package composeupload
 
 import (
 	"archive/tar"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,6 +27,8 @@ const (
 	maxImages = 64
 	// maxPathBytes is the longest path that Linux accepts.
 	maxPathBytes = 4096
+	// folderRecord is the key of a PAX record with [Upload.Folder]. An older box ignores it.
+	folderRecord = "REDHEN.folder"
 )
 
 // Add receives a file with the given name. An archive is unpacked, and may hold a project's folder or
@@ -67,7 +70,8 @@ func (u *Upload) add(ctx context.Context, name string, content io.Reader) error 
 	case isImageArchive(list):
 		return u.addImages(ctx, list)
 	}
-	list = withoutTopFolders(list)
+	list, folder := withoutTopFolders(list)
+	u.Folder = cmp.Or(folder, u.Folder)
 	if err := u.insertAll(list); err != nil {
 		return err
 	}
@@ -118,6 +122,9 @@ func (u *Upload) insertBelow(dir string, list []*entry) error {
 func (u *Upload) unpack(ctx context.Context, format dataarchive.Format, content io.Reader) (list []*entry, err error) {
 	files := map[string]*entry{}
 	add := func(h *tar.Header, content io.Reader) error {
+		if folder := h.PAXRecords[folderRecord]; folder != "" {
+			u.Folder = fmt.Sprintf("%.255s", folder)
+		}
 		e, err := u.receiveEntry(h, content, files)
 		if e != nil {
 			list = append(list, e)
@@ -195,8 +202,9 @@ func (u *Upload) addImages(ctx context.Context, list []*entry) error {
 	return err
 }
 
-// withoutTopFolders removes the folders around a project, if the archive has nothing else.
-func withoutTopFolders(list []*entry) []*entry {
+// withoutTopFolders removes the folders around a project, if the archive has nothing else. It also
+// returns the name of the innermost of them.
+func withoutTopFolders(list []*entry) (_ []*entry, folder string) {
 	var first *entry
 	for _, e := range list {
 		if isComposeName(path.Base(e.name)) && (first == nil || len(e.name) < len(first.name)) {
@@ -204,18 +212,18 @@ func withoutTopFolders(list []*entry) []*entry {
 		}
 	}
 	if first == nil || path.Dir(first.name) == "." {
-		return list
+		return list, ""
 	}
 	dir := path.Dir(first.name) + "/"
 	isParent := func(e *entry) bool { return e.name == "." || strings.HasPrefix(dir, e.name+"/") }
 	if slices.ContainsFunc(list, func(e *entry) bool { return !isParent(e) && !strings.HasPrefix(e.name, dir) }) {
-		return list
+		return list, ""
 	}
 	list = slices.DeleteFunc(list, isParent)
 	for _, e := range list {
 		e.name = strings.TrimPrefix(e.name, dir)
 	}
-	return list
+	return list, path.Base(dir)
 }
 
 // openInnerArchives reads the image archives and the exported data next to a compose file.

@@ -45,6 +45,8 @@ var (
 type Upload struct {
 	// Images has the images of all archives, the newest upload first.
 	Images []image.Named
+	// Folder is the name that the project's folder has on the user's machine, or empty if it is unknown.
+	Folder string
 
 	spool   *os.File
 	hasRoom func(bytes int64) bool

@@ -127,7 +127,7 @@ func (e *execution) restore(ctx context.Context) error {
 
 // run starts the program, saves its data until it has ended, and returns why it has ended.
 func (e *execution) run(stop, kill context.Context, g supervisor.Grant) error {
-	network, err := e.cfg.Machine.Runtime.Connect(e.copy.data, withContainers(e.networkConfig(), *e.target.Service.Program))
+	network, err := e.cfg.Machine.Runtime.Connect(e.copy.data, withContainers(e.networkConfig(), e.target.Service))
 	if err != nil {
 		return err
 	}

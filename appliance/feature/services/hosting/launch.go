@@ -13,8 +13,10 @@ import (
 	"strconv"
 	"strings"
 
+	"redhen/appliance/feature/services/compose"
 	"redhen/appliance/feature/services/image"
 	"redhen/appliance/feature/services/preset"
+	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/supervisor"
 	"redhen/board/container"
 	"redhen/raftnode/fsm/circlestate"
@@ -44,7 +46,7 @@ func runVariables(gateway netip.Addr, g supervisor.Grant) map[string]string {
 }
 
 // launchSettings returns the settings with which the program runs. Only its main container gets
-// the variables of a runner, but the others can name them as placeholders.
+// the variables of a runner, unless it omits them. All containers can name them as placeholders.
 func (w *worker) launchSettings(t target, runVars map[string]string) (launchSettings, error) {
 	origin, issuer, err := w.cfg.Addresses(t.Service)
 	vars := map[string]string{
@@ -53,8 +55,12 @@ func (w *worker) launchSettings(t target, runVars map[string]string) (launchSett
 	}
 	maps.Copy(vars, runVars)
 	var defaults []circlestate.Variable
-	for _, name := range append(slices.Sorted(maps.Keys(vars)), "REDHEN_CLIENT_SECRET") {
-		defaults = append(defaults, circlestate.Variable{Name: name, Value: "${" + name + "}"})
+	if t.Service.Program.Compose.OmitsBoxVariables {
+		maps.DeleteFunc(vars, func(name, _ string) bool { return strings.HasPrefix(name, "AWS_") })
+	} else {
+		for _, name := range append(slices.Sorted(maps.Keys(vars)), "REDHEN_CLIENT_SECRET") {
+			defaults = append(defaults, circlestate.Variable{Name: name, Value: "${" + name + "}"})
+		}
 	}
 	withDefaults := t.Service
 	withDefaults.Program = new(*t.Service.Program)
@@ -86,7 +92,8 @@ func specName(p circlestate.Program, name string) string {
 }
 
 // withContainers returns a network's configuration with the names of the program's containers.
-func withContainers(cfg container.NetworkConfig, p circlestate.Program) container.NetworkConfig {
+func withContainers(cfg container.NetworkConfig, s service.Service) container.NetworkConfig {
+	p := *s.Program
 	cfg.Sides, cfg.HostNames = nil, map[string][]string{}
 	for i, c := range p.Containers() {
 		if i > 0 {
@@ -96,9 +103,24 @@ func withContainers(cfg container.NetworkConfig, p circlestate.Program) containe
 		if c.Hostname != "" && !slices.Contains(names, c.Hostname) {
 			names = append(names, c.Hostname)
 		}
-		cfg.HostNames[specName(p, c.Name)] = names
+		cfg.HostNames[specName(p, c.Name)] = append(names, dockerNames(s, c.Name)...)
 	}
 	return cfg
+}
+
+// dockerNames returns the names that Docker Compose would give a container, except for those that the
+// program's settings give to any container.
+func dockerNames(s service.Service, name string) []string {
+	names := compose.DockerNames(s.Name, name)
+	if project := s.Program.Compose.Name; project != "" && project != s.Name {
+		names = append(names, compose.DockerNames(project, name)...)
+	}
+	for _, c := range s.Program.Containers() {
+		for _, taken := range append(c.Aliases, c.Name, c.Hostname) {
+			names = slices.DeleteFunc(names, func(name string) bool { return strings.EqualFold(name, taken) })
+		}
+	}
+	return names
 }
 
 // containerSpec combines the settings of a container with the configuration of its image, as

@@ -71,7 +71,7 @@ func (p *pod) hasFailingMember(isSelected func(*member) bool) bool {
 // runAlone starts one container with a command in place of its entry point, and returns the command's
 // exit code. The container has the data folders, and the other files of the program's last run.
 func (e *execution) runAlone(ctx context.Context, g supervisor.Grant, c Command, input io.Reader, output io.Writer) (int, error) {
-	network, err := e.cfg.Machine.Runtime.Connect(e.copy.data, withContainers(e.networkConfig(), *e.target.Service.Program))
+	network, err := e.cfg.Machine.Runtime.Connect(e.copy.data, withContainers(e.networkConfig(), e.target.Service))
 	if err != nil {
 		return 0, err
 	}

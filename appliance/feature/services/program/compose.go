@@ -146,7 +146,14 @@ func (c *ComposeChange) load() (*compose.Project, error) {
 			c.draft.secretNames = append(c.draft.secretNames, name)
 		}
 	}
-	o := compose.Options{Name: r.Service, ComposeFiles: r.Files, Variables: variables, SecretVariables: c.draft.secretNames}
+	o := compose.Options{
+		Name:            r.Service,
+		Folder:          c.draft.files.Folder,
+		FormatLevel:     c.manager.formatLevel(),
+		ComposeFiles:    r.Files,
+		Variables:       variables,
+		SecretVariables: c.draft.secretNames,
+	}
 	if len(r.Files) == 0 {
 		o.ComposeFiles = c.draft.files.ComposeFiles()
 	}

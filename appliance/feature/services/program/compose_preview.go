@@ -31,6 +31,7 @@ func (c *ComposeChange) preview(tr *i18n.Translator) service.ComposePreview {
 		IsReady:       c.isReady(),
 		Problems:      describeFindings(tr, c.plan.Problems),
 		Notes:         describeFindings(tr, c.plan.Notes),
+		NoteGroups:    groupNotes(tr, c.plan.Notes),
 		Questions:     []service.ComposeQuestion{},
 		LoginRegistry: c.loginRegistry,
 		Containers:    []service.ComposeContainer{},

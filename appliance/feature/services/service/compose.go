@@ -44,6 +44,8 @@ type ComposePreview struct {
 	Problems  []ComposeFinding  `json:"problems"`
 	Notes     []ComposeFinding  `json:"notes"`
 	Questions []ComposeQuestion `json:"questions"`
+	// NoteGroups has the notes again, by subject and with the most important first.
+	NoteGroups []ComposeNoteGroup `json:"note_groups,omitempty"`
 	// LoginRegistry is the host name of a registry that asks for a login.
 	LoginRegistry string `json:"login_registry,omitempty"`
 
@@ -60,11 +62,22 @@ type ComposePreview struct {
 	HasUnused bool `json:"has_unused,omitempty"`
 }
 
+// HasManyNotes reports whether the notes are easier to read under the titles of their groups.
+func (p ComposePreview) HasManyNotes() bool { return len(p.NoteGroups) > 0 && len(p.Notes) > 5 }
+
 // ComposeFinding is a problem or a note about a compose file.
 type ComposeFinding struct {
 	File    string `json:"file,omitempty"`
 	Line    int    `json:"line,omitempty"`
 	Message string `json:"message"` // begins with the file and the line
+}
+
+// ComposeNoteGroup holds the notes about one subject.
+type ComposeNoteGroup struct {
+	Subject string `json:"subject"` // access, left-out, update, values or no-effect
+	Title   string `json:"title"`
+	// Messages has one entry for notes that say the same about several lines.
+	Messages []string `json:"messages"`
 }
 
 // ComposeQuestion asks for the value of a variable.

@@ -81,8 +81,8 @@ func takeSecrets(p *circlestate.Program) map[string]string {
 
 // ResolveProgram returns a copy of a hosted service's program as it runs. Its secrets have their
 // values. The program's placeholders, ${REDHEN_CLIENT_SECRET} and ${NAME} for each NAME in vars are
-// replaced in the variables, commands, health checks and files. Any other $ stays as it is. An error
-// can be temporary, for example until this box has received the vault's key.
+// replaced in the variables, commands, health checks and the files that are not literal. Any other $
+// stays as it is. An error can be temporary, for example until this box has received the vault's key.
 func (r Registry) ResolveProgram(s Service, vars map[string]string) (circlestate.Program, error) {
 	secrets, err := r.readSecrets(s.ID, s.Program)
 	if err != nil {
@@ -121,6 +121,8 @@ func replacePlaceholders(c circlestate.Container, replacer *strings.Replacer) {
 		c.Env[i].Value = replacer.Replace(v.Value)
 	}
 	for i, f := range c.Files {
-		c.Files[i].Content = replacer.Replace(f.Content)
+		if !f.IsLiteral {
+			c.Files[i].Content = replacer.Replace(f.Content)
+		}
 	}
 }
