@@ -134,11 +134,11 @@ func (s *composeSender) showPreview(ctx context.Context, isDryRun bool) (service
 	return preview, err
 }
 
-// warnAboutAccess prints the notes about protections that are lost, if the service is to become public.
-// The JSON result of an installation comes too late for these.
+// warnAboutAccess prints the notes about who can reach what. They must appear before the service can
+// become public, so they cannot wait for the JSON result.
 func (s *composeSender) warnAboutAccess(preview service.ComposePreview) {
 	for _, group := range preview.NoteGroups {
-		if group.Subject == string(compose.GroupAccess) && s.request.Audience == service.AudiencePublic {
+		if group.Subject == string(compose.GroupAccess) {
 			writeComposeNoteGroup(s.stderr, group)
 		}
 	}

@@ -10,6 +10,15 @@ import (
 	"redhen/appliance/i18n"
 )
 
+// groupTitles has the key of each group's title.
+var groupTitles = map[compose.NoteGroup]string{
+	compose.GroupAccess:   "compose.group.access",
+	compose.GroupLeftOut:  "compose.group.left-out",
+	compose.GroupUpdate:   "compose.group.update",
+	compose.GroupValues:   "compose.group.values",
+	compose.GroupNoEffect: "compose.group.no-effect",
+}
+
 // groupNotes sorts notes by their subject. It leaves out the groups that have none.
 func groupNotes(tr *i18n.Translator, notes []compose.Finding) (groups []service.ComposeNoteGroup) {
 	for _, group := range compose.NoteGroups() {
@@ -19,7 +28,7 @@ func groupNotes(tr *i18n.Translator, notes []compose.Finding) (groups []service.
 		}
 		groups = append(groups, service.ComposeNoteGroup{
 			Subject:  string(group),
-			Title:    tr.Translate("compose.group." + string(group)),
+			Title:    tr.Translate(groupTitles[group]),
 			Messages: joinRepeatedNotes(tr, own),
 		})
 	}

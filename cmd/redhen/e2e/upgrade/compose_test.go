@@ -3,6 +3,7 @@
 package upgrade
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -49,7 +50,8 @@ func buildProbeImage(t *testing.T) string {
 	})
 }
 
-// service runs a subcommand of "redhen service" as the keeper of box 0, with that box's release.
+// service runs a subcommand of "redhen service" as the keeper of box 0, with that box's release. For
+// exec, it returns the command's output.
 func (c *testCircle) service(verb, name string, args ...string) (string, error) {
 	b := c.boxes[0]
 	line := []string{"service", verb, name}
@@ -57,7 +59,12 @@ func (c *testCircle) service(verb, name string, args ...string) (string, error) 
 		line = append(line, "--as", keeperLogin(0))
 	}
 	out, err := boxproc.RunCommand(c.t.Context(), b.BinaryPath, b.StateDir, "", append(line, args...)...)
-	return string(out), err
+	if err != nil || verb != "exec" {
+		return string(out), err
+	}
+	var result struct{ Text string }
+	err = json.Unmarshal(out, &result)
+	return result.Text, err
 }
 
 // installProgram installs a program, and lets box 0 run it.
