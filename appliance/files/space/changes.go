@@ -26,6 +26,18 @@ func (f *FS) CursorAt(dir Info) Cursor {
 	return Cursor{dir.DirDigest}
 }
 
+// HasUndoneChanges reports whether a pending write has changed the directory dir from its current state,
+// and was rejected since. A view with the same cursor may then show that write, and must be updated with
+// [FS.ReadChanges] like one of an earlier state.
+func (f *FS) HasUndoneChanges(dir Info) bool {
+	log, ok := f.cfg.Store.(changeLog)
+	if !ok {
+		return false
+	}
+	names, _ := log.ChangedNames(dir.NodeID, dir.DirDigest, dir.DirDigest)
+	return len(names) > 0
+}
+
 // DirChanges says how to update a listing: drop the entries that have one of Names, and add Entries.
 type DirChanges struct {
 	// Names includes each subdirectory in which anything has changed.

@@ -79,13 +79,11 @@ func (l *ChangeLog) add(steps []dirStep) {
 // directory.
 //
 // The result also covers all other states that followed from. A caller may therefore have read some
-// entries after it read that digest, even from a write that was rejected in the end.
+// entries after it read that digest, even from a write that was rejected in the end. For that reason,
+// there can be names although from and to are equal.
 func (l *ChangeLog) ChangedNames(dir NodeID, from, to Digest) (names map[string]bool, ok bool) {
 	if l == nil || from == (Digest{}) {
 		return nil, false
-	}
-	if from == to {
-		return nil, true
 	}
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -138,6 +136,9 @@ func (l *ChangeLog) growthSince(dir NodeID, base, d Digest) (sum sizeChange) {
 
 // commonAncestor returns the latest state of a directory from which both from and to descend.
 func (l *ChangeLog) commonAncestor(dir NodeID, from, to Digest) (Digest, bool) {
+	if from == to {
+		return from, true
+	}
 	beforeTo := map[Digest]bool{to: true}
 	for step := range l.stepsTo(dir, to) {
 		beforeTo[step.before] = true

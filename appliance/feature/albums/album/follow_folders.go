@@ -10,6 +10,8 @@ import (
 // originalsFolder is a folder of the user's own space as one pass has read it.
 type originalsFolder struct {
 	info space.Info // zero if the folder is missing
+	// hasUndoneChanges means that an equal digest does not prove that a copy is up to date.
+	hasUndoneChanges bool
 	// changesSince holds the changes since each earlier digest that a copy remembers.
 	changesSince map[catalog.Digest]folderChanges
 }
@@ -25,7 +27,7 @@ func (p *followPass) folder(ctx context.Context, path string) *originalsFolder {
 	f := p.folders[path]
 	if f == nil {
 		info, _ := p.own.Stat(ctx, path)
-		f = &originalsFolder{info, map[catalog.Digest]folderChanges{}}
+		f = &originalsFolder{info, p.own.HasUndoneChanges(info), map[catalog.Digest]folderChanges{}}
 		p.folders[path] = f
 	}
 	return f

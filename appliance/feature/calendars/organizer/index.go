@@ -141,7 +141,7 @@ func (x *folderIndex) changesUntil(ctx context.Context, files *space.FS, dir spa
 	}
 	var changes space.DirChanges
 	isKnown := x.isExact
-	if x.cursor != files.CursorAt(dir) {
+	if x.cursor != files.CursorAt(dir) || files.HasUndoneChanges(dir) {
 		changes, isKnown = files.ReadChanges(ctx, dir, x.cursor)
 	}
 	if !isKnown {
@@ -178,19 +178,39 @@ func (x *folderIndex) replaceItems(names map[string]bool, added []Item) *folderI
 		}
 	}
 	slices.SortFunc(contacts, compareContacts)
-	next.items = replaceSorted(x.items, names, items, compareListKeys)
-	next.contacts = replaceSorted(x.contacts, names, contacts, compareContacts)
+	removed := x.findItems(names)
+	next.memorySize = x.memorySize + memorySizeOf(items) - memorySizeOf(removed)
+	next.items = replaceSorted(x.items, removed, items, compareListKeys)
+	next.contacts = replaceSorted(x.contacts, removed, contacts, compareContacts)
 	next.duplicates = findDuplicates(next.items, items, x.duplicates)
-	for _, it := range next.items {
-		next.memorySize += it.memorySize
-	}
 	return next
 }
 
-// replaceSorted returns a sorted list without the items that have one of the names, and with the added
-// ones, which must be sorted too. It does not modify its arguments.
-func replaceSorted(list []*indexedItem, names map[string]bool, added []*indexedItem, compare func(a, b *indexedItem) int) []*indexedItem {
-	rest := slices.DeleteFunc(slices.Clone(list), func(it *indexedItem) bool { return names[it.Name] })
+// findItems returns the items that have one of the names.
+func (x *folderIndex) findItems(names map[string]bool) (found []*indexedItem) {
+	for name := range names {
+		key := &indexedItem{listKey: catalog.ListKey(name)}
+		i, _ := slices.BinarySearchFunc(x.items, key, compareListKeys)
+		for ; i < len(x.items) && x.items[i].listKey == key.listKey; i++ {
+			if x.items[i].Name == name {
+				found = append(found, x.items[i])
+			}
+		}
+	}
+	return found
+}
+
+func memorySizeOf(items []*indexedItem) (sum int) {
+	for _, it := range items {
+		sum += it.memorySize
+	}
+	return sum
+}
+
+// replaceSorted returns a sorted list without the removed items, and with the added ones, which must be
+// sorted too. It does not modify its arguments.
+func replaceSorted(list, removed, added []*indexedItem, compare func(a, b *indexedItem) int) []*indexedItem {
+	rest := slices.DeleteFunc(slices.Clone(list), func(it *indexedItem) bool { return slices.Contains(removed, it) })
 	result := make([]*indexedItem, 0, len(rest)+len(added))
 	for _, it := range added {
 		at, _ := slices.BinarySearchFunc(rest, it, compare)

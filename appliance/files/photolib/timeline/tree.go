@@ -90,7 +90,11 @@ func ReadTree(ctx context.Context, fs *space.FS, owner ident.AccountID, earlier 
 	}
 	var old *folderNode
 	if earlier != nil && earlier.owner == owner {
-		if old = earlier.root; old.digest == info.DirDigest && (old.hasDigest() || earlier.spaceChanged == changed) {
+		old = earlier.root
+		if old.isCurrent(fs, info) {
+			return earlier, nil
+		}
+		if !old.hasDigest() && old.digest == info.DirDigest && earlier.spaceChanged == changed {
 			return earlier, nil
 		}
 	}
@@ -112,8 +116,13 @@ func (t *Tree) HasDigests() bool { return t.root.hasDigest() }
 
 func (f *folderNode) hasDigest() bool { return f.digest != catalog.Digest{} }
 
+// isCurrent reports whether f is known to show the state dir of its folder. f may be nil.
+func (f *folderNode) isCurrent(fs *space.FS, dir space.Info) bool {
+	return f != nil && f.hasDigest() && f.digest == dir.DirDigest && !fs.HasUndoneChanges(dir)
+}
+
 func readFolder(ctx context.Context, fs *space.FS, owner ident.AccountID, dir space.Info, old *folderNode) (*folderNode, error) {
-	if old != nil && old.hasDigest() && old.digest == dir.DirDigest {
+	if old.isCurrent(fs, dir) {
 		return old, nil
 	}
 	f := &folderNode{path: dir.Path, photoFolder: audience.NewPhotoFolder(dir), digest: dir.DirDigest, cursor: fs.CursorAt(dir)}

@@ -60,6 +60,16 @@ func (r *RandomChanges) Next() {
 	}
 }
 
+// DuringRejectedWrite calls read, which derives a view. A pending write appears just after read has
+// looked up its first digest, and is rejected when read returns. The space then has its earlier digests
+// again.
+func (r *RandomChanges) DuringRejectedWrite(read func()) {
+	before := r.copyStore()
+	r.Store.withView(func(catalog.View) { r.Store.afterNextStat = func() { r.write(r.Store) } })
+	read()
+	r.replaceState(before)
+}
+
 func pick[T any](r *rand.Rand, list []T) T { return list[r.IntN(len(list))] }
 
 // write makes an ordinary write. Many are rejected, because the names collide on purpose.

@@ -119,12 +119,10 @@ func TestReadChanges_EqualsListAfterRandomChanges(t *testing.T) {
 			cursor = fs.CursorAt(root)
 			if !ok {
 				listed++
-				r.earlier = r.copyStore()
-				r.write(r.Store)
-				listing = list()
-				r.replaceState(r.earlier)
-				r.earlier = nil
-				testkit.Value(fs.SetProps(t.Context(), "/", map[string][]byte{"step": {byte(step)}}, space.WriteOptions{}))
+				r.DuringRejectedWrite(func() {
+					testkit.Value(fs.Stat(t.Context(), "/"))
+					listing = list()
+				})
 				continue
 			}
 			followed++

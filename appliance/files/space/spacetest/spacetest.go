@@ -53,6 +53,7 @@ type Store struct {
 	uploadCount       int
 	injectedErr       error
 	changeSignal      chan struct{}
+	afterNextStat     func() // see [RandomChanges.DuringRejectedWrite]
 }
 
 var _ space.Store = (*Store)(nil)
@@ -119,7 +120,15 @@ func (s *Store) withView(fn func(catalog.View)) {
 
 // Stat implements [space.Store].
 func (s *Store) Stat(_ context.Context, path string) (e catalog.Entry, err error) {
-	s.withView(func(v catalog.View) { e, err = v.Stat(path) })
+	var after func()
+	s.withView(func(v catalog.View) {
+		e, err = v.Stat(path)
+		after = s.afterNextStat
+		s.afterNextStat = nil
+	})
+	if after != nil {
+		after()
+	}
 	return e, err
 }
 
