@@ -149,6 +149,7 @@ func (r *backlogReporter) refresh() (isEmpty bool) {
 	defer r.mu.Unlock()
 	var entries []backlog.Entry
 	spaces, rates, now := r.spaces.all(), map[ident.ShardID]rateMeter{}, time.Now()
+	maps.DeleteFunc(spaces, func(_ ident.ShardID, s *Space) bool { return !s.outbox.HasWrites() })
 	for _, id := range slices.Sorted(maps.Keys(spaces)) {
 		e, sentBytes := spaces[id].backlogEntry()
 		if e.WriteCount == 0 {

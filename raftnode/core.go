@@ -47,6 +47,7 @@ type nodeCore struct {
 	peerTracker      *peer.Tracker
 	changeLog        catalog.ChangeLog
 	findCaches       *lru.Cache[findKey, *catalog.FindCache]
+	outlines         *lru.Cache[catalog.Digest, cachedOutline]
 	rpc              peer.RPC
 	chunkSync        *chunksync.Syncer
 	watermarkTracker *watermark.Tracker
@@ -120,6 +121,7 @@ func newNodeCore(cfg Config) (b *nodeCore, err error) {
 		log: b.log, shardErrors: map[ident.ShardID]error{}, repairCountsByShard: map[ident.ShardID]repairCounts{}, highestBranchPositions: map[ident.ShardID]entry.Position{},
 	}
 	b.findCaches = lru.New[findKey, *catalog.FindCache](maxCachedFindRows)
+	b.outlines = lru.New[catalog.Digest, cachedOutline](maxCachedOutlineNames)
 	b.replicaDir = &replicadir.Folder{
 		Dir: filepath.Join(cfg.Dir, statedir.ShardsDir), RaftLog: cfg.RaftLog, Box: cfg.Box, CircleInfo: b.circleReader, Logger: cfg.Logger, Now: cfg.Now,
 		Applier: entry.Applier{ChangeLog: &b.changeLog, CircleStateMachine: &b.circleFSM, HouseOf: b.peerTracker.HouseOf},

@@ -268,7 +268,7 @@ func TestLoop_StatusDoesNotBlockOnOutbox(t *testing.T) {
 		n.createLeaderShard(7)
 		s := n.spaces.Space(7)
 		s.outbox = outbox.New(n.spaces.outboxConfig, outbox.SpaceInfo{ID: 7, FormatLevel: func() uint64 { // called while the outbox is locked
-			n.runOnLoopAndWait(func() { n.loop.status(map[ident.ShardID]ShardStatus{}) })
+			n.runOnLoopAndWait(func() { n.loop.status() })
 			return 1
 		}})
 		s.outbox.AddRecoveredWrites([]catalog.Write{{}}, true)

@@ -53,6 +53,16 @@ func (m *missingChunks) brokenFiles(alone bool) (files []catalog.SearchResult, i
 	return files, isCurrent && len(unavailable) == len(reported)
 }
 
+// mayHaveBrokenFiles reports whether brokenFiles has anything to check in a space without a loss record.
+func (m *missingChunks) mayHaveBrokenFiles() bool {
+	b := &m.brokenFileCache
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.queue)+len(m.contentsBeingFetched)+len(m.lost)+len(b.deniedWhileAlone)+len(b.last.contents) > 0
+}
+
 func (m *missingChunks) unavailableContents() map[manifest.Fingerprint]manifest.Content {
 	m.mu.Lock()
 	defer m.mu.Unlock()

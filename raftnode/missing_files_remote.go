@@ -38,7 +38,15 @@ func (l *lostFileLister) list() map[ident.ShardID][]catalog.SearchResult {
 	spaces := slices.Collect(maps.Keys(l.remote))
 	l.mu.Unlock()
 	all := map[ident.ShardID][]catalog.SearchResult{}
-	for _, space := range slices.AppendSeq(spaces, maps.Keys(l.core.replicas.all())) {
+	alone, recorded := l.core.peerTracker.HasNoPeers(), l.core.circleReader.spacesWithLostChunks()
+	for space, rep := range l.core.replicas.all() {
+		if slices.Contains(recorded, space) || rep.missingChunks.mayHaveBrokenFiles() {
+			spaces = append(spaces, space)
+		} else if alone && space != ident.CircleShard && rep.failure() == nil {
+			all[space] = nil
+		}
+	}
+	for _, space := range spaces {
 		if files, isKnown := l.listSpace(space); isKnown {
 			all[space] = files
 		}

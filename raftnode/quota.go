@@ -109,19 +109,15 @@ func (rs *quotaEnforcer) addQuotaUsageToStatus(st *Status) {
 	use, _ := rs.ledger.UsageByOthers(t)
 	st.Quota = QuotaStatus{BytesUsedByOthers: use.UsedBytes, IsNotYetEnforced: use.QuotaUnconfirmed}
 	owners := circlestate.Read(rs.circleReader, peekSpaces).owners
-	remainingByOwner := map[ident.AccountID]quota.RemainingSpace{} // each value costs a system call
-	for i, sh := range st.Shards {
+	free := rs.ledger.FreeBytes()
+	for i := range st.Shards {
+		sh := &st.Shards[i]
 		if sh.LocalReplicaID == 0 || sh.Shard == ident.CircleShard {
 			continue
 		}
-		owner := owners[sh.Shard]
-		remaining, ok := remainingByOwner[owner]
-		if !ok {
-			remaining = rs.ledger.RemainingSpaceFor(t, owner)
-			remainingByOwner[owner] = remaining
-		}
+		remaining := rs.ledger.RemainingSpaceGiven(free, t, owners[sh.Shard])
 		if remaining.Shortfall(chunk.MaxSize) > 0 {
-			st.Shards[i].ReachedStorageLimit = remaining.LimitedBy
+			sh.ReachedStorageLimit = remaining.LimitedBy
 		}
 	}
 }

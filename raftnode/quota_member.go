@@ -5,6 +5,8 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"maps"
+	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -49,6 +51,21 @@ func (u *memberUsage) bytesOf(user ident.AccountID) (bytes int64) {
 		bytes += s.counted[user] + s.uncounted[user]
 	}
 	return bytes
+}
+
+// bytesByUser returns the result of bytesOf for all users.
+func (u *memberUsage) bytesByUser() map[ident.AccountID]int64 {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	all := map[ident.AccountID]int64{}
+	for _, s := range u.bySpace {
+		for _, part := range [...]map[ident.AccountID]int64{s.counted, s.uncounted} {
+			for user, bytes := range part {
+				all[user] += bytes
+			}
+		}
+	}
+	return all
 }
 
 // beginWrite charges a member for a write. The caller must call finish once the write is visible to
@@ -102,14 +119,42 @@ func (u *memberUsage) update(id ident.ShardID, version string, count func() (map
 }
 
 // retain forgets the spaces that are not in shared.
-func (u *memberUsage) retain(shared map[ident.ShardID]catalog.MemberFolders) {
+func (u *memberUsage) retain(shared map[ident.ShardID]*writableSpace) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	maps.DeleteFunc(u.bySpace, func(id ident.ShardID, _ *spaceMemberUsage) bool { return shared[id] == nil })
 }
 
-// writableFoldersKey is the key under which writableFolders is derived.
-type writableFoldersKey struct{}
+// writableSpace is what the circle state says about a space to which members may add files.
+type writableSpace struct {
+	folders    catalog.MemberFolders
+	version    string // a hash of folders
+	isPersonal bool
+	// limitedMembers lists the members of an album who have a quota.
+	limitedMembers []ident.AccountID
+}
+
+// writableSpacesKey is the key under which writableSpaces is derived.
+type writableSpacesKey struct{}
+
+func writableSpaces(v circlestate.View) map[ident.ShardID]*writableSpace {
+	all := map[ident.ShardID]*writableSpace{}
+	var limited map[ident.AccountID]bool
+	for id, folders := range writableFolders(v) {
+		if limited == nil { // a circle that has spaces has a roster
+			limited = usersWithQuota(v)
+		}
+		sum := sha256.Sum256(wire.MustMarshal(folders))
+		w := &writableSpace{folders: folders, version: string(sum[:]), isPersonal: peekSpaces(v).isPersonal[id]}
+		for _, member := range slices.Sorted(maps.Keys(folders)) {
+			if limited[member] {
+				w.limitedMembers = append(w.limitedMembers, member)
+			}
+		}
+		all[id] = w
+	}
+	return all
+}
 
 // writableFolders returns the folders to which users other than the owner may add files, by the
 // space that stores them.
@@ -159,9 +204,9 @@ func (ss *spaceRegistry) runMemberUsageCounter(ctx context.Context) {
 // countMemberUsage counts the spaces that have changed. It notices a change of a space without a
 // local replica by the size that other boxes report. It reports whether any member can write.
 func (ss *spaceRegistry) countMemberUsage(ctx context.Context) bool {
-	var shared map[ident.ShardID]catalog.MemberFolders
+	var shared map[ident.ShardID]*writableSpace
 	err := ss.core.circleReader.ViewCircleState(func(v circlestate.View) error {
-		shared = circlestate.Derive(v, writableFoldersKey{}, writableFolders)
+		shared = circlestate.Derive(v, writableSpacesKey{}, writableSpaces)
 		return nil
 	})
 	if err != nil {
@@ -170,19 +215,30 @@ func (ss *spaceRegistry) countMemberUsage(ctx context.Context) bool {
 	usage := &ss.core.quotaEnforcer.memberUsage
 	usage.retain(shared)
 	sizes := ss.core.watermarkTracker.SpaceSizes(ss.core.peerTracker.OtherMembers())
-	for id, folders := range shared {
-		version := fmt.Sprintf("%x %d", sha256.Sum256(wire.MustMarshal(folders)), sizes[id].Bytes)
-		if rep := ss.core.replicas.get(id); rep != nil {
-			version += fmt.Sprint(" ", rep.AppliedIndex())
-		}
-		version += ss.Space(id).versionOfOriginals(folders)
-		usage.update(id, version, func() (map[ident.AccountID]int64, error) {
-			r, err := ss.Space(id).readOnce(ctx, readRequest{Shard: id, Kind: readKindMemberBytes, MemberFolders: folders})
-			ss.Space(id).subtractOwnCopies(r.BytesByMember)
+	for id, w := range shared {
+		s := ss.Space(id)
+		usage.update(id, s.memberUsageVersion(w, sizes[id].Bytes), func() (map[ident.AccountID]int64, error) {
+			r, err := s.readOnce(ctx, readRequest{Shard: id, Kind: readKindMemberBytes, MemberFolders: w.folders})
+			s.subtractOwnCopies(r.BytesByMember)
 			return r.BytesByMember, err
 		})
 	}
 	return len(shared) > 0
+}
+
+// memberUsageVersion returns a text that changes with what members store in the space, whose size
+// according to the reports of all boxes is reportedBytes.
+func (s *Space) memberUsageVersion(w *writableSpace, reportedBytes int64) string {
+	if rep := s.localReplica(); rep != nil && w.isPersonal { // most uploads are outside the shares
+		if shares, err := s.locateShares(); err == nil {
+			return fmt.Sprint(w.version, shares.digest(), rep.versionApartFromUploads())
+		}
+	}
+	version := w.version + strconv.FormatInt(reportedBytes, 10)
+	if rep := s.core.replicas.get(s.id); rep != nil {
+		version += " " + strconv.FormatUint(rep.AppliedIndex(), 10)
+	}
+	return version + s.versionOfOriginals(w.limitedMembers)
 }
 
 // isMemberWrite reports whether the author writes to this space as a member of an album or of a

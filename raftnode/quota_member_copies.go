@@ -2,8 +2,6 @@ package raftnode
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/catalog"
@@ -60,28 +58,26 @@ func (s *Space) copiesOwnFile(author ident.AccountID, op catalog.Op) bool {
 
 // subtractOwnCopies reduces the bytes that members store in this album by the copies of their own files.
 func (s *Space) subtractOwnCopies(bytesByMember map[ident.AccountID]int64) {
+	var copies map[ident.AccountID]map[catalog.AlbumCopy]bool
 	for member, bytes := range bytesByMember {
 		album, own, ok := s.albumAndOwnReplicas(member)
 		if !ok {
 			continue
 		}
-		var copies map[catalog.AlbumCopy]bool
-		_ = album.StateStore.View(func(r kv.Reader) error { // after an error, the copies are charged
-			copies = catalog.View{Reader: r}.CopiesChargedTo(member)
-			return nil
-		})
-		bytesByMember[member] = max(0, bytes-sizeOfOriginals(own, copies))
+		if copies == nil {
+			_ = album.StateStore.View(func(r kv.Reader) error { // after an error, the copies are charged
+				copies = catalog.View{Reader: r}.CopiesByChargedUser()
+				return nil
+			})
+		}
+		bytesByMember[member] = max(0, bytes-sizeOfOriginals(own, copies[member]))
 	}
 }
 
 // versionOfOriginals returns a text that changes with the own spaces of those members of this album who
 // have a limit. The others' bytes are only shown, and can wait for the album's next change.
-func (s *Space) versionOfOriginals(members catalog.MemberFolders) (version string) {
-	limited := circlestate.Read(s.core.circleReader, usersWithQuota)
-	for _, member := range slices.Sorted(maps.Keys(members)) {
-		if !limited[member] {
-			continue
-		}
+func (s *Space) versionOfOriginals(limitedMembers []ident.AccountID) (version string) {
+	for _, member := range limitedMembers {
 		if _, own, ok := s.albumAndOwnReplicas(member); ok {
 			version += fmt.Sprint(" ", own.AppliedIndex())
 		}

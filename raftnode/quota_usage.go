@@ -3,6 +3,7 @@ package raftnode
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"fmt"
 	"maps"
 	"slices"
@@ -26,11 +27,13 @@ const usageCountPauseFactor = 20
 type ownerReplicas []*replica
 
 // cacheKey returns a string that stays the same for as long as none of the replicas changes.
-func (r ownerReplicas) cacheKey() (text string) {
+func (r ownerReplicas) cacheKey() string {
+	key := make([]byte, 0, 16*len(r))
 	for _, rep := range r {
-		text += fmt.Sprint(rep.Shard, rep.AppliedIndex(), ";")
+		key = binary.BigEndian.AppendUint64(key, uint64(rep.Shard))
+		key = binary.BigEndian.AppendUint64(key, rep.AppliedIndex())
 	}
-	return text
+	return string(key)
 }
 
 // usageCache remembers for which versions of the replicas each user's disk usage was last counted,
@@ -45,16 +48,17 @@ type usageCache struct {
 func (rs *quotaEnforcer) replicasByOwner() map[ident.AccountID]ownerReplicas {
 	all, reps := map[ident.AccountID]ownerReplicas{}, rs.replicas.all()
 	circlestate.Inspect(rs.circleReader, func(v circlestate.View) {
+		index := peekSpaces(v)
 		for _, shard := range slices.Sorted(maps.Keys(reps)) {
-			s, ok := v.Space(shard)
+			owner, ok := index.owners[shard]
 			if !ok {
 				continue
 			}
-			at := len(all[s.OwnerID])
-			if owner, _ := v.Account(s.OwnerID); owner.PersonalSpace == shard {
+			at := len(all[owner])
+			if index.isPersonal[shard] {
 				at = 0
 			}
-			all[s.OwnerID] = slices.Insert(all[s.OwnerID], at, reps[shard])
+			all[owner] = slices.Insert(all[owner], at, reps[shard])
 		}
 	})
 	return all
@@ -198,33 +202,52 @@ func (rm *diskReclaimer) countBytesSharedAcrossSpaces(ctx context.Context) {
 		return
 	}
 	for who, h := range rm.quotaEnforcer.replicasByOwner() {
-		if version := h.cacheKey(); version != rm.usageCache.sharedBytesCacheKeys[who] && rm.recordSharedBytes(ctx, h) == nil {
-			rm.usageCache.sharedBytesCacheKeys[who] = version
+		uploads := &h[0].uploads
+		uploaded := uploads.bytes.Load()
+		version := h[0].versionApartFromUploads() + h[1:].cacheKey()
+		if version == rm.usageCache.sharedBytesCacheKeys[who] {
+			continue
 		}
+		notInFirst, err := rm.recordSharedBytes(ctx, h)
+		if err != nil {
+			continue
+		}
+		uploads.watch(notInFirst)
+		if uploads.bytes.Load() != uploaded { // the count may have missed a content that was not watched yet
+			version = ""
+		}
+		rm.usageCache.sharedBytesCacheKeys[who] = version
 	}
 }
 
-func (rm *diskReclaimer) recordSharedBytes(ctx context.Context, h ownerReplicas) error {
+// recordSharedBytes counts the spaces of one owner, and returns the contents that the first space lacks.
+// No other upload to that space changes the result.
+func (rm *diskReclaimer) recordSharedBytes(ctx context.Context, h ownerReplicas) (notInFirst map[manifest.Fingerprint]bool, _ error) {
 	if len(h) == 1 {
 		rm.watermarkTracker.SetSharedBytes(h[0].Shard, 0)
-		return nil
+		return nil, nil
 	}
 	first := map[manifest.Fingerprint]*replica{}
+	notInFirst = map[manifest.Fingerprint]bool{}
 	for _, rep := range h {
 		var shared int64
 		err := rep.forEachContent(ctx, func(c manifest.Content) {
-			if fingerprint := c.Fingerprint(); first[fingerprint] == nil {
+			fingerprint := c.Fingerprint()
+			if first[fingerprint] == nil {
 				first[fingerprint] = rep
-			} else if first[fingerprint] != rep {
+			}
+			if first[fingerprint] != rep {
 				shared += c.Size
+			} else if rep != h[0] && len(notInFirst) <= maxWatchedContents {
+				notInFirst[fingerprint] = true
 			}
 		})
 		if err != nil {
-			return err
+			return nil, err
 		}
 		rm.watermarkTracker.SetSharedBytes(rep.Shard, shared)
 	}
-	return nil
+	return notInFirst, nil
 }
 
 // capacityReport returns the capacity that this box reports to the other boxes.

@@ -87,6 +87,9 @@ type spaceIndex struct {
 	all     []circlestate.Space
 	byOwner map[ident.AccountID][]circlestate.Space
 	owners  map[ident.ShardID]ident.AccountID
+
+	isPersonal map[ident.ShardID]bool
+	accounts   []ident.AccountID // including those without a space
 }
 
 // spaceIndexKey is the key under which the spaceIndex is derived.
@@ -94,10 +97,19 @@ type spaceIndexKey struct{}
 
 func peekSpaces(v circlestate.View) spaceIndex {
 	return circlestate.Derive(v, spaceIndexKey{}, func(v circlestate.View) spaceIndex {
-		index := spaceIndex{v.Spaces(), map[ident.AccountID][]circlestate.Space{}, map[ident.ShardID]ident.AccountID{}}
+		index := spaceIndex{
+			all:        v.Spaces(),
+			byOwner:    map[ident.AccountID][]circlestate.Space{},
+			owners:     map[ident.ShardID]ident.AccountID{},
+			isPersonal: map[ident.ShardID]bool{},
+		}
 		for _, s := range index.all {
 			index.byOwner[s.OwnerID] = append(index.byOwner[s.OwnerID], s)
 			index.owners[s.ID] = s.OwnerID
+			index.isPersonal[s.ID] = v.IsPersonalSpace(s)
+		}
+		for _, a := range v.Accounts() {
+			index.accounts = append(index.accounts, a.ID)
 		}
 		return index
 	})
@@ -116,16 +128,17 @@ func (rs *quotaEnforcer) UserQuotas() map[ident.AccountID]UserQuota {
 		if v.Roster() != nil && v.StoredFormatLevel() >= 2 {
 			spaces = peekSpaces(v).all
 			limited := usersWithQuota(v)
-			for _, a := range v.Accounts() {
-				if all[a.ID] = (UserQuota{}); limited[a.ID] {
-					all[a.ID] = quotaLimitOf(v, a.ID)
+			for _, id := range peekSpaces(v).accounts {
+				all[id] = UserQuota{}
+				if limited[id] {
+					all[id] = quotaLimitOf(v, id)
 				}
 			}
 		}
 	})
-	used := rs.usageByOwner(spaces)
+	used, asMember := rs.usageByOwner(spaces), rs.memberUsage.bytesByUser()
 	for who, a := range all {
-		a.BytesAsMember = rs.memberUsage.bytesOf(who)
+		a.BytesAsMember = asMember[who]
 		a.UsedBytes = used[who] + a.BytesAsMember
 		all[who] = a
 	}

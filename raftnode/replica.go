@@ -38,6 +38,7 @@ type replica struct {
 	retainedUsage       retainedUsageCache
 	leaderCommit        atomic.Pointer[leaderCommit]
 	lastUsedBytes       atomic.Pointer[versionedSize]
+	uploads             uploadTally
 	lastWrite           atomic.Pointer[lastWriteRef]
 	replicaCtx          context.Context // canceled when the replica or the Node ends
 	cancelReplicaCtx    context.CancelFunc
@@ -122,6 +123,9 @@ func (r *replica) onWriteApplied(v catalog.View, index uint64, w *catalog.Write,
 	}
 	if w.Op.Kind == catalog.Objects && res.IsCommitted() && res.WriteOutcome.LogIndex == index {
 		r.discards.count(v, w)
+	}
+	if res.IsCommitted() && res.WriteOutcome.LogIndex == index {
+		r.uploads.record(w.Op)
 	}
 	if w.Op.IsPurge() {
 		r.hasPurgedSinceLastErase.Store(true)

@@ -43,6 +43,7 @@ type Space struct {
 	lastBarrier        barrierRecord
 	remoteCopyCheck    atomic.Pointer[remoteCopyCheck]
 	locatedShares      atomic.Pointer[locatedShares]
+	storedRootState    atomic.Pointer[rootState]
 	uplinkWait         atomic.Int64                        // nanoseconds; see maxUplinkWait
 	finalFormatState   atomic.Pointer[catalog.FormatState] // cached once the space is fully upgraded, and valid until the circle's level rises
 

@@ -39,9 +39,14 @@ func shareTargetsOf(v circlestate.View, id ident.ShardID) []catalog.ShareTarget 
 // grants nothing: it lets callers skip the shares that a change did not touch. The error is
 // [ErrSpaceNotFound] without a replica.
 func (s *Space) LocateShares() (catalog.ShareLocations, error) {
+	shares, err := s.locateShares()
+	return shares.locations, err
+}
+
+func (s *Space) locateShares() (locatedShares, error) {
 	rep := s.localReplica()
 	if rep == nil {
-		return catalog.ShareLocations{}, ErrSpaceNotFound
+		return locatedShares{}, ErrSpaceNotFound
 	}
 	var next locatedShares
 	err := s.core.circleReader.ViewCircleState(func(v circlestate.View) error {
@@ -49,7 +54,7 @@ func (s *Space) LocateShares() (catalog.ShareLocations, error) {
 		return nil
 	})
 	if err != nil {
-		return catalog.ShareLocations{}, err
+		return locatedShares{}, err
 	}
 	err = s.withView(rep, func(v catalog.View) error {
 		var last locatedShares
@@ -64,26 +69,22 @@ func (s *Space) LocateShares() (catalog.ShareLocations, error) {
 		}
 		return nil
 	})
-	return next.locations, err
+	return next, err
+}
+
+// digest returns a digest that changes with everything in the shared folders and files.
+func (l locatedShares) digest() catalog.Digest {
+	var all []byte
+	for _, target := range l.targets {
+		digest := l.locations.Of(target.Folder).Digest
+		all = append(all, digest[:]...)
+	}
+	return catalog.Digest{}.Extend(all)
 }
 
 func (l locatedShares) hasInputsOf(other locatedShares) bool {
 	isKnown := l.rootDigest != catalog.Digest{}
 	return isKnown && l.rootDigest == other.rootDigest && slices.Equal(l.targets, other.targets)
-}
-
-// LocalRootDigest returns the [catalog.View.RootDigest] of the local replica, or zero if there is no
-// replica or it cannot be read.
-func (s *Space) LocalRootDigest() (digest catalog.Digest) {
-	rep := s.localReplica()
-	if rep == nil {
-		return digest
-	}
-	_ = s.withView(rep, func(v catalog.View) error { // the digest stays zero after an error
-		digest = v.RootDigest()
-		return nil
-	})
-	return digest
 }
 
 // maxProbedNames limits the names that [Space.LacksName] reads. For a larger folder, the overhead of a

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"slices"
 	"strings"
 
 	"redhen/raftnode/fsm/catalog"
@@ -92,4 +93,10 @@ func (f *FS) StatAnyCase(ctx context.Context, dir, name string) (Info, error) {
 
 func infoFromSearchResult(x catalog.SearchResult) Info {
 	return infoFromEntry("/"+strings.TrimPrefix(x.Path, "/"), x.Entry)
+}
+
+// MayBeModifiedSince reports whether a tree with the given outline may have an entry whose
+// [Info.ModTime] is at or after a time in Unix milliseconds.
+func MayBeModifiedSince(o catalog.Outline, unixMilli int64) bool {
+	return o.NewestModTime >= unixMilli || slices.Contains(o.PropNames, modTimeProp)
 }

@@ -30,18 +30,24 @@ func NewAlbumCopy(props map[string][]byte, content manifest.Content) (AlbumCopy,
 	return AlbumCopy{NodeID(node), content.Fingerprint()}, true
 }
 
-// CopiesChargedTo returns the copies in an album that count towards a member's [View.BytesByMember].
-// Identical copies of one original appear once.
-func (v View) CopiesChargedTo(member ident.AccountID) map[AlbumCopy]bool {
-	copies := map[AlbumCopy]bool{}
+// CopiesByChargedUser returns the copies in an album that count towards each member's
+// [View.BytesByMember]. Identical copies of one original appear once.
+func (v View) CopiesByChargedUser() map[ident.AccountID]map[AlbumCopy]bool {
+	copies := map[ident.AccountID]map[AlbumCopy]bool{}
 	for dir := range v.nonEmptyDirs() {
 		for e := range v.dirEntries(dir) {
-			if e.DeadProps[originalProp] == nil || addedPhotoOf(e.DeadProps).chargedUser(e.Author, e.Size) != member {
+			if e.DeadProps[originalProp] == nil {
 				continue
 			}
-			if c, ok := NewAlbumCopy(e.DeadProps, v.contentOf(e)); ok {
-				copies[c] = true
+			c, ok := NewAlbumCopy(e.DeadProps, v.contentOf(e))
+			if !ok {
+				continue
 			}
+			user := addedPhotoOf(e.DeadProps).chargedUser(e.Author, e.Size)
+			if copies[user] == nil {
+				copies[user] = map[AlbumCopy]bool{}
+			}
+			copies[user][c] = true
 		}
 	}
 	return copies

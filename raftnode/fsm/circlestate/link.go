@@ -1,6 +1,7 @@
 package circlestate
 
 import (
+	"encoding/binary"
 	"errors"
 
 	"redhen/provision/ident"
@@ -80,7 +81,24 @@ func (v View) UsableShareLink(hash [32]byte, at int64) (ShareLink, bool) {
 
 // ShareLinks returns the share links of a space, including expired ones, ordered by hash.
 func (v View) ShareLinks(space ident.ShardID) []ShareLink {
+	if v.cache != nil && !Derive(v, linkedSpacesKey{}, View.linkedSpaces)[space] { // the cache keeps no empty lists
+		return nil
+	}
 	return readRecords[ShareLink](v, numberKey(tableShareLinks, uint64(space)))
+}
+
+// linkedSpacesKey is the key under which linkedSpaces is derived.
+type linkedSpacesKey struct{}
+
+// linkedSpaces returns the set of the spaces that have share links.
+func (v View) linkedSpaces() map[ident.ShardID]bool {
+	spaces := map[ident.ShardID]bool{}
+	for key := range v.r.Scan([]byte{tableShareLinks}, nil) {
+		if len(key) >= len(numberKey(tableShareLinks, 0)) {
+			spaces[ident.ShardID(binary.BigEndian.Uint64(key[1:]))] = true
+		}
+	}
+	return spaces
 }
 
 func linkKey(space ident.ShardID, hash [32]byte) []byte {

@@ -121,8 +121,13 @@ func (v View) SpacesOf(account ident.AccountID) []Space {
 // OrphanedSpaces returns the shared spaces whose owner was removed and that had no member who
 // could inherit them. They stay until the keepers assign an owner or delete them.
 func (v View) OrphanedSpaces() []Space {
-	return slices.DeleteFunc(v.Spaces(), func(s Space) bool { return v.isActiveAccount(s.OwnerID) || v.IsPersonalSpace(s) || s.DeletedAt != 0 })
+	return ownCopy(v, Derive(v, orphanedSpacesKey{}, func(v View) []Space {
+		return slices.DeleteFunc(v.Spaces(), func(s Space) bool { return v.isActiveAccount(s.OwnerID) || v.IsPersonalSpace(s) || s.DeletedAt != 0 })
+	}))
 }
+
+// orphanedSpacesKey is the key under which [View.OrphanedSpaces] is derived.
+type orphanedSpacesKey struct{}
 
 func (s *Space) checkMembers() error {
 	if len(s.Members) > MaxMembers {

@@ -73,7 +73,12 @@ func (l *Ledger) capacityFromFree(t Policy, free int64) (all, reserved int64) {
 // RemainingSpaceFor returns the space that an account may still use. An unknown account is passed as ""
 // and is treated like a user other than the keeper who has no individual quota.
 func (l *Ledger) RemainingSpaceFor(t Policy, account ident.AccountID) RemainingSpace {
-	free := l.FreeBytes()
+	return l.RemainingSpaceGiven(l.FreeBytes(), t, account)
+}
+
+// RemainingSpaceGiven is like [Ledger.RemainingSpaceFor] for a caller that has the result of
+// [Ledger.FreeBytes], which costs a system call.
+func (l *Ledger) RemainingSpaceGiven(free int64, t Policy, account ident.AccountID) RemainingSpace {
 	remaining := RemainingSpace{free, LimitDisk, free}
 	if t.isKeeper(account) {
 		return remaining

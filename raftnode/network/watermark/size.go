@@ -54,7 +54,7 @@ func (t *Tracker) SpaceSizes(others []ident.BoxID) map[ident.ShardID]SpaceSize {
 	if !t.isFormatLevel2 {
 		return nil
 	}
-	best := map[ident.ShardID]ReplicaReport{}
+	best := make(map[ident.ShardID]ReplicaReport, len(t.localReports))
 	for _, report := range t.localReports {
 		report.storeIn(best)
 	}

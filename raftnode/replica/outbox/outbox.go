@@ -245,6 +245,13 @@ func (o *Outbox) unjournaledWrites(upTo *PendingWrite, includeVisible bool) (unj
 	return unjournaled
 }
 
+// HasWrites reports whether any write is unresolved.
+func (o *Outbox) HasWrites() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return len(o.writes)+o.deferred.writeCount > 0
+}
+
 // VisibleWrites returns the queued writes that readers at this box must see in addition to those
 // that the local replica has applied. The caller must not modify the slice.
 func (o *Outbox) VisibleWrites() []catalog.Write {

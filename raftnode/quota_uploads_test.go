@@ -1,0 +1,54 @@
+package raftnode_test
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"redhen/provision/testtier"
+	"redhen/raftnode/fsm/catalog"
+)
+
+// Most uploads cause no new count. All files have one size, so that additions and deletions cancel out.
+func TestQuota_CountsCommonContentsOnceAfterRandomChanges(t *testing.T) {
+	testtier.LongOnly(t)
+	const size = 100
+	withKeeperReserve(t, "a", 2, func(w freeSpaceFixture) {
+		album, err := w.ownerBox.CreateSpace(w.ctx, "album")
+		w.must(err)
+		waitForVoterCount(w.T, w.ctx, w.circle, album, 1)
+		rng, owner := rand.New(rand.NewPCG(1, 1)), w.ownerBox.KeeperAccountID
+		var names []string
+		var own, inAlbum []byte // the seeds of the contents
+		purgeOldest := func() {
+			_, _, err := w.ownerBox.Remove(w.ctx, w.space, names[0])
+			w.must(err)
+			s := w.ownerBox.Node.Space(w.space)
+			trash, err := s.ListTrash(w.ctx, "", 1)
+			w.must(err)
+			_, _, err = s.Write(w.ctx, owner, catalog.Op{Kind: catalog.Purge, PurgeRefs: []catalog.TrashRef{trash[0].Ref()}}, 0)
+			w.must(err)
+			names, own = names[1:], own[1:]
+		}
+		for step := range 60 {
+			name, content := strconv.Itoa(step), byte(rng.IntN(8))
+			if step%10 == 0 {
+				mustPut(w.T, w.ctx, w.ownerBox, album, name, randomBytes(content, size))
+				inAlbum = append(inAlbum, content)
+			} else {
+				mustPut(w.T, w.ctx, w.ownerBox, w.space, name, randomBytes(content, size))
+				names, own = append(names, name), append(own, content)
+			}
+			if len(own) > 2 && rng.IntN(3) > 0 {
+				purgeOldest()
+			}
+			time.Sleep(5 * time.Second)
+			onlyInAlbum := slices.DeleteFunc(slices.Clone(inAlbum), func(c byte) bool { return slices.Contains(own, c) })
+			if got, want := w.ownerBox.Node.UserQuotas()[owner].UsedBytes, int64(size*(len(own)+len(onlyInAlbum))); got != want {
+				w.Fatalf("step %d: %d bytes are used, want %d", step, got, want)
+			}
+		}
+	})
+}
