@@ -166,9 +166,11 @@ func (s *Store) ChangeCount() uint64 {
 func (s *Store) FindByContentHash(content uint64) (Key, bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	for key, e := range s.entries.all() {
-		if e.ContentHash == content && e.thumbnailExtent.size > 0 && !e.NeedsThumbnailCheck {
-			return key, true
+	for _, page := range s.entries.pages { // every new photo is looked up, and an iterator would copy each entry
+		for i := range page {
+			if e := &page[i].entry; e.ContentHash == content && e.thumbnailExtent.size > 0 && !e.NeedsThumbnailCheck && page[i].isLive() {
+				return page[i].key, true
+			}
 		}
 	}
 	return 0, false

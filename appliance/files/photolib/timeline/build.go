@@ -85,12 +85,14 @@ type photoIndex struct {
 
 	// The following fields serve [Timeline.Update].
 	metadataCount          uint64      // the metadata's ChangeCount before any of it was read
-	facts                  []fileFacts // for each file; nil unless the index replaces an earlier one
+	facts                  []fileFacts // for each file
 	home                   homeZone
 	hasUnreadConcealedFile bool                            // such a file affects every item of its size; see markUnreadItems
 	room                   int                             // how many more files updates may append
 	isExtended             atomic.Bool                     // a later index has appended to the arrays
 	latestOthers           *lru.Cache[string, *photoIndex] // by their purpose; shared with earlier indexes
+	lineage                lineage
+	latestMerge            atomic.Pointer[Timeline] // the last result of [Timeline.With] in the lineage; may be nil
 }
 
 // fileNumbering gives the files of some folders consecutive numbers.
@@ -172,15 +174,14 @@ func newPhotoIndex(t *Tree, metadata MetadataSource, zone *time.Location, files 
 	}
 }
 
-// newBuilder returns a builder that has one item for each file of pi. If isUpdatable is true, it records
-// what an update needs.
-func newBuilder(pi *photoIndex, isUpdatable bool) *timelineBuilder {
-	b, count, spare := &timelineBuilder{photoIndex: pi}, len(pi.included), 0
-	if isUpdatable {
-		spare = spareFiles(count)
-		b.room = max(spare, minAppendedFiles)
-		b.facts = make([]fileFacts, 0, count+spare)
-	}
+// newBuilder returns a builder that has one item for each file of pi.
+func newBuilder(pi *photoIndex) *timelineBuilder {
+	b := &timelineBuilder{photoIndex: pi}
+	b.lineage = lineage{build: new(byte)}
+	count := len(pi.included)
+	spare := spareFiles(count)
+	b.room = max(spare, minAppendedFiles)
+	b.facts = make([]fileFacts, 0, count+spare)
 	b.fileNumbering = b.positions
 	b.roleOfFile = make([]FileRole, count)
 	b.fileItems = make([]gridItem, 0, count+spare)
@@ -201,9 +202,7 @@ func (b *timelineBuilder) build() *photoIndex {
 // convertTimes gives each item its local time. It finds the home zone unless home is known.
 func (b *timelineBuilder) convertTimes(home homeZone) {
 	b.home = resolveUTCTimes(b.fileItems, b.zone, home, func(file int, seconds int64) {
-		if b.facts != nil {
-			b.facts[file].clock.shiftSeconds = int32(seconds)
-		}
+		b.facts[file].clock.shiftSeconds = int32(seconds)
 	})
 }
 
@@ -277,11 +276,9 @@ func (b *timelineBuilder) addFolder(f *folderNode, metadata MetadataSource, zone
 			b.fileItems = append(b.fileItems, gridItem{dir: f, fileIndex: i})
 		}
 		b.fileItems[len(b.fileItems)-1].hasUnreadFile = !known || !isPhoto || !included[i]
-		if b.facts != nil {
-			facts := newFileFacts(x, e)
-			facts.clock = b.fileItems[len(b.fileItems)-1].clockFacts()
-			b.facts = append(b.facts, facts)
-		}
+		facts := newFileFacts(x, e)
+		facts.clock = b.fileItems[len(b.fileItems)-1].clockFacts()
+		b.facts = append(b.facts, facts)
 	}
 }
 

@@ -22,6 +22,8 @@ const minAppendedFiles = 500
 // indexes in replaced, and with all items of excerpt. It may be called only once for each old index.
 func (pi *photoIndex) extend(old *photoIndex, replaced []int32, excerpt *photoIndex) *photoIndex {
 	firstFile, firstItem := int32(len(old.roleOfFile)), int32(len(old.items))
+	pi.lineage = lineage{old.lineage.build, old.lineage.updateCount + 1}
+	pi.latestMerge.Store(old.latestMerge.Swap(nil))
 	pi.room = old.room - len(excerpt.roleOfFile)
 	pi.folders = append(old.folders, excerpt.folders...)
 	pi.firstFileIndex = maps.Clone(old.firstFileIndex)

@@ -73,8 +73,12 @@ func (t *Tree) selectFiles(testFor func(*folderNode, audience.FolderChain) func(
 			continue
 		}
 		test := testFor(f, chain)
-		for i := range f.files.len() {
-			set = append(set, test == nil || test(f.files.at(i)))
+		if test == nil {
+			set = append(set, slices.Repeat([]bool{true}, int(f.files.len()))...)
+			continue
+		}
+		for _, x := range f.files.all() {
+			set = append(set, test(x))
 		}
 	}
 	return set

@@ -52,6 +52,9 @@ func (o *Timeline) Search(f Filter, labels SearchLabels) *Timeline {
 	if f == (Filter{}) {
 		return o
 	}
+	if f == (Filter{OnlyFavourites: true}) {
+		return o.favourites()
+	}
 	text, literal := parseText(f.SearchText, f.OptionalWords), parseText(f.LiteralText, f.OptionalWords)
 	sources := append([]*Shared{nil}, o.sources...)
 	byText, byLiteral := make([][]bool, len(sources)), make([][]bool, len(sources))
@@ -68,6 +71,18 @@ func (o *Timeline) Search(f Filter, labels SearchLabels) *Timeline {
 		return byLiteral[n] != nil && byLiteral[n][at] ||
 			(byText[n] == nil || byText[n][at]) && (anyDay || f.contains(time.Unix(m.takenUnix, 0).UTC(), m.details.Location().Latitude < 0))
 	})
+}
+
+// favourites returns a timeline of the user's own favourites. It has its own loop, because the sidebar
+// links to it.
+func (o *Timeline) favourites() *Timeline {
+	selected := []int32{}
+	for i := range o.Len() {
+		if at := o.unfilteredIndex(i); at>>itemIndexBits == 0 && o.index.items[at].starred {
+			selected = append(selected, at)
+		}
+	}
+	return (&Timeline{index: o.index, selectedIndexes: selected, sources: o.sources}).withMonths()
 }
 
 // wordSet is a set of the words of a textQuery, with one bit for each.

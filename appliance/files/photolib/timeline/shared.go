@@ -1,7 +1,6 @@
 package timeline
 
 import (
-	"cmp"
 	"path"
 	"slices"
 	"sort"
@@ -175,8 +174,25 @@ func (o *Timeline) locate(selected int32) (source *Shared, pi *photoIndex, at in
 // the space of o. The methods that concern files and sections ignore the added photos.
 func (o *Timeline) With(sources ...*Shared) *Timeline {
 	if len(sources) == 0 {
+		o.index.latestMerge.Store(nil)
 		return o
 	}
+	if o != o.index.sections[photometa.Visible] {
+		return o.merge(sources)
+	}
+	merged := &Timeline{index: o.index, sources: sources}
+	if earlier := o.index.latestMerge.Load(); merged.canFollow(earlier) {
+		merged.selectedIndexes = merged.followMerge(earlier)
+		merged.withMonths()
+	} else {
+		merged = o.merge(sources)
+	}
+	o.index.latestMerge.Store(merged)
+	return merged
+}
+
+// merge is [Timeline.With] without the help of an earlier result.
+func (o *Timeline) merge(sources []*Shared) *Timeline {
 	merged, count := &Timeline{index: o.index, sources: sources}, len(o.index.items)
 	for _, s := range sources[:len(sources)-1] { // nothing is compared with the last one
 		count += len(s.index.items)
@@ -239,8 +255,8 @@ func (o *Timeline) mergeSorted(a, b []int32) []int32 {
 // compareSelected is like compareNewestFirst for two elements of selectedIndexes.
 func (o *Timeline) compareSelected(a, b int32) int {
 	x, y := o.item(a), o.item(b)
-	if x.takenUnix != y.takenUnix {
-		return cmp.Compare(y.takenUnix, x.takenUnix)
+	if x.takenUnix != y.takenUnix || a>>itemIndexBits == b>>itemIndexBits {
+		return compareNewestFirst(x, y)
 	}
 	if order := strings.Compare(y.primaryFile().resolve().name, x.primaryFile().resolve().name); order != 0 {
 		return order

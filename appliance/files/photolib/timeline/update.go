@@ -12,9 +12,6 @@ import (
 // Update returns the same timeline as [Build] does for the tree t. It takes from o the items that
 // the changes since then cannot have affected. o must have been built from the same metadata source,
 // or be nil. o itself remains valid and unchanged.
-//
-// The first update builds the whole timeline once more, and records how its files are related. A
-// timeline that never changes thus needs no memory for that.
 func (o *Timeline) Update(t *Tree, metadata MetadataSource, zone *time.Location) *Timeline {
 	var earlier *photoIndex
 	if o != nil {
@@ -27,11 +24,11 @@ func (o *Timeline) Update(t *Tree, metadata MetadataSource, zone *time.Location)
 func updateIndex(earlier *photoIndex, t *Tree, metadata MetadataSource, zone *time.Location, files fileSet) *photoIndex {
 	next := newPhotoIndex(t, metadata, zone, files)
 	if earlier == nil {
-		return newBuilder(next, false).build()
+		return newBuilder(next).build()
 	}
 	next.latestOthers = earlier.latestOthers
 	if u := (&indexUpdate{old: earlier, next: next}); !u.run() {
-		newBuilder(next, true).build()
+		newBuilder(next).build()
 	}
 	return next
 }
@@ -60,7 +57,8 @@ func (u *indexUpdate) run() bool {
 	if !ok || !u.old.canBeUpdatedIn(u.next.zone) {
 		return false
 	}
-	u.compareTrees(changedKeys)
+	u.compareTrees()
+	u.noteChangedMetadata(changedKeys)
 	if max(len(u.changed), len(u.replaced)) > u.old.room {
 		return false
 	}
@@ -86,7 +84,7 @@ func (u *indexUpdate) run() bool {
 }
 
 func (pi *photoIndex) canBeUpdatedIn(zone *time.Location) bool {
-	return pi.facts != nil && pi.zone == zone && !pi.hasUnreadConcealedFile
+	return pi.zone == zone && !pi.hasUnreadConcealedFile
 }
 
 func (u *indexUpdate) changedKeysSince(count uint64) (*keySet[thumbstore.Key], bool) {
@@ -99,7 +97,7 @@ func (u *indexUpdate) changedKeysSince(count uint64) (*keySet[thumbstore.Key], b
 }
 
 // compareTrees fills in oldIndex, changed and replaced.
-func (u *indexUpdate) compareTrees(changedKeys *keySet[thumbstore.Key]) {
+func (u *indexUpdate) compareTrees() {
 	u.oldIndex = make([]int32, len(u.next.included))
 	oldFolders := make(map[string]*folderNode, len(u.old.positions.folders))
 	for _, f := range u.old.positions.folders {
@@ -111,16 +109,16 @@ func (u *indexUpdate) compareTrees(changedKeys *keySet[thumbstore.Key]) {
 			was = &folderNode{}
 		}
 		delete(oldFolders, f.path)
-		u.compareFolders(f, was, changedKeys)
+		u.compareFolders(f, was)
 	}
 	for _, gone := range oldFolders {
-		u.compareFolders(&folderNode{}, gone, changedKeys)
+		u.compareFolders(&folderNode{}, gone)
 	}
 }
 
 // compareFolders compares files by their addresses, so all files of a folder that was listed again
 // count as changed. Keeping their items would keep both listings in memory.
-func (u *indexUpdate) compareFolders(f, was *folderNode, changedKeys *keySet[thumbstore.Key]) {
+func (u *indexUpdate) compareFolders(f, was *folderNode) {
 	first, oldFirst := u.next.positions.firstFileIndex[f], u.old.positions.firstFileIndex[was]
 	var i, j int32 // the first files of f and was that have not been compared
 	for run := range f.files.sharedRuns(&was.files) {
@@ -131,13 +129,25 @@ func (u *indexUpdate) compareFolders(f, was *folderNode, changedKeys *keySet[thu
 			u.replaced = append(u.replaced, u.old.indexAt(oldFirst+j))
 		}
 		u.keepFiles(first+i, oldFirst+j, run.length)
-		for k := i; k < i+run.length && len(changedKeys.keys) > 0; k++ {
-			if changedKeys.has(f.files.at(k).key) {
-				u.noteChangedInPlace(first + k)
-			}
-		}
 		i += run.length
 		j += run.length
+	}
+}
+
+// noteChangedMetadata counts the files whose keys are in the set as changed, and removes those keys. No two
+// files have the same key, so new metadata of the files that have changed anyway costs no search.
+func (u *indexUpdate) noteChangedMetadata(keys *keySet[thumbstore.Key]) {
+	for _, file := range u.changed {
+		delete(keys.keys, u.next.positions.fileAt(file).resolve().key)
+	}
+	for _, f := range u.next.positions.folders {
+		first := u.next.positions.firstFileIndex[f]
+		for i := f.files.len() - 1; i >= 0 && len(keys.keys) > 0; i-- { // the last files tend to be the newest
+			if key := f.files.at(i).key; keys.has(key) {
+				delete(keys.keys, key)
+				u.noteChangedInPlace(first + i)
+			}
+		}
 	}
 }
 
@@ -246,7 +256,7 @@ func (u *indexUpdate) newExcerpt(files []int32) *timelineBuilder {
 		u.readKeys = append(u.readKeys, r.resolve().key)
 	}
 	tree := &Tree{root: root, placeCache: &placeCache{}}
-	return newBuilder(newPhotoIndex(tree, u.next.metadata, u.next.zone, included), true)
+	return newBuilder(newPhotoIndex(tree, u.next.metadata, u.next.zone, included))
 }
 
 // buildItems builds the index of some files whose times convertTimes has found.

@@ -150,6 +150,9 @@ func TestUpdate_EqualsBuildAfterRandomChanges(t *testing.T) {
 			if l.Rand.IntN(20) == 0 { // the owner shares or withdraws a folder
 				choice = oneOf(l.Rand, nil, &circlestate.LibraryFolders{Names: []string{"DCIM"}})
 			}
+			if step%10 == 5 {
+				l.DuringRejectedWrite(func() { tree = testkit.Value(ReadTree(t.Context(), l.fs, "ada", nil)) })
+			}
 			tree = testkit.Value(ReadTree(t.Context(), l.fs, "ada", tree))
 			earlier := updated
 			updated = updated.Update(tree, l.metadata, zone)
@@ -191,7 +194,7 @@ func TestUpdate_HidesUnreadFileOfTheSameSize(t *testing.T) {
 		if got := updated.VisibilityOf("/unread.jpg"); got != v {
 			t.Errorf("step %d: the unread file is in section %v, want %v", i, got, v)
 		}
-		if i >= 2 && updated.index.indexByPosition == nil {
+		if i >= 1 && updated.index.indexByPosition == nil {
 			t.Errorf("step %d built the whole timeline", i)
 		}
 	}
@@ -221,5 +224,85 @@ func TestUpdate_FollowsHomeZone(t *testing.T) {
 	}
 	if hours = slices.Compact(hours); !slices.Equal(hours, []int{1, 3, 1, 10}) || wholeBuilds > 30 {
 		t.Errorf("the video was taken at the hours %v; %d of 100 updates built the whole timeline", hours, wholeBuilds)
+	}
+}
+
+// An import may change more names than the change log reports, and more files than an index has room for.
+func TestUpdate_EqualsBuildAfterLargeImport(t *testing.T) {
+	l := newRandomLibrary(t, 0)
+	testkit.Value(l.fs.EnsureFolder(t.Context(), "/DCIM"))
+	var tree *Tree
+	var updated *Timeline
+	photoCount := 0
+	for _, step := range []struct {
+		photos       int
+		isWholeBuild bool
+	}{{10, true}, {1, false}, {2600, true}, {1, false}, {minAppendedFiles, true}, {1, false}} {
+		for range step.photos {
+			photoCount++
+			e := thumbstore.Entry{ContentHash: uint64(1 + photoCount%3000), TakenUnix: 1.5e9 + l.Rand.Int64N(1e8)}
+			l.put(fmt.Sprintf("/DCIM/IMG_%04d.JPG", photoCount), e)
+		}
+		tree = testkit.Value(ReadTree(t.Context(), l.fs, "ada", tree))
+		updated = updated.Update(tree, l.metadata, time.UTC)
+		if isWholeBuild := updated.index.indexByPosition == nil; isWholeBuild != step.isWholeBuild {
+			t.Errorf("%d photos: whole build is %v, want %v", photoCount, isWholeBuild, step.isWholeBuild)
+		}
+		built := Build(testkit.Value(ReadTree(t.Context(), l.fs, "ada", nil)), l.metadata, time.UTC)
+		if updated.Len() != min(photoCount, 3000) || !slices.Equal(allPhotos(built), allPhotos(updated)) {
+			t.Fatalf("%d photos: the %d updated items differ from the %d built ones", photoCount, updated.Len(), built.Len())
+		}
+	}
+}
+
+func allPhotos(o *Timeline) (list []Photo) {
+	for i := range o.Len() {
+		list = append(list, o.At(i))
+	}
+	return list
+}
+
+func TestWith_EqualsWholeMergeAfterRandomChanges(t *testing.T) {
+	const seeds, steps = 3, 150
+	followed := 0
+	for seed := range uint64(seeds) {
+		var libraries [3]*randomLibrary // the user's own, and those of two partners
+		var trees [3]*Tree
+		var timelines [3]*Timeline
+		for i := range libraries {
+			libraries[i] = newRandomLibrary(t, 3*seed+uint64(i))
+		}
+		r, partnerCount := libraries[0].Rand, 2
+		var shared Source
+		for step := range steps {
+			for i, l := range libraries {
+				if step > 0 && r.IntN(3) == 0 {
+					continue
+				}
+				l.Next()
+				trees[i] = testkit.Value(ReadTree(t.Context(), l.fs, "ada", trees[i]))
+				l.readMetadata(trees[i])
+				timelines[i] = timelines[i].Update(trees[i], l.metadata, time.UTC)
+			}
+			if r.IntN(15) == 0 { // a partner shares or withdraws photos
+				shared.Since = oneOf(r, time.Time{}, time.Unix(1.5e9+10*daySeconds, 0))
+				shared.Folders = oneOf(r, nil, nil, &circlestate.LibraryFolders{Names: []string{"DCIM"}})
+				partnerCount = oneOf(r, 1, 2, 2)
+			}
+			var sources []*Shared
+			for i := range partnerCount {
+				shared.Name = fmt.Sprint("partner", i)
+				sources = append(sources, timelines[1+i].ShareAs(shared))
+			}
+			own := timelines[0]
+			followed += boolToInt((&Timeline{index: own.index, sources: sources}).canFollow(own.index.latestMerge.Load()))
+			got, want := own.With(sources...), own.merge(sources)
+			if !slices.Equal(allPhotos(got), allPhotos(want)) || !slices.Equal(got.Months(), want.Months()) {
+				t.Fatalf("seed %d, step %d (-merged +followed):\n%s", seed, step, cmp.Diff(allPhotos(want), allPhotos(got)))
+			}
+		}
+	}
+	if followed < seeds*steps/4 {
+		t.Errorf("only %d of %d merges followed an earlier one", followed, seeds*steps)
 	}
 }
