@@ -36,7 +36,8 @@ type Routes struct {
 	Parts Parts
 	// HasUnread reports whether the Shared tab has news for the current user. It must not block.
 	HasUnread func(*Request) bool
-	// OnHomePage is called before the home page shows its cards.
+	// OnHomePage is called before the home page shows its cards. Like those, it gets a report that may
+	// lack the spaces of others and the albums which have all their copies.
 	OnHomePage func(*Request, status.Report)
 	// RemovalNotice says what the removal of an account does to its things here, or returns "".
 	RemovalNotice func(*Request, ident.AccountID) string

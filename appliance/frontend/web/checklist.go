@@ -109,7 +109,7 @@ func (p setupProgress) emergencyCardStep(tr *i18n.Translator) setupStep {
 	return setupStep{tr.Translate("checklist.card"), tr.Translate("checklist.card.text"), "", p.EmergencyCardDone}
 }
 
-func (q *request) loadSetupProgress(content homeContent, files recent.Files) setupProgress {
+func (q *request) loadSetupProgress(r status.Report, content homeContent, files recent.Files) setupProgress {
 	props, name := files.RootFolder.Props, q.domainStatus()
 	p := setupProgress{
 		IsChecklistDismissed: props[checklistDismissedProp] != nil, EmergencyCardDone: props[emergencyCardDoneProp] != nil, HasAppUploaded: props[space.AppHasUploadedProp] != nil,
@@ -122,7 +122,7 @@ func (q *request) loadSetupProgress(content homeContent, files recent.Files) set
 	p.IsPhoneSkipped = props[phoneSkippedProp] != nil
 	encryption := q.encryptionStatus()
 	p.CanEncrypt, p.AreBoxesProtected = encryption.CanEnable, encryption.ProtectsAllBoxes()
-	if r, ok := q.statusReport(); ok {
+	if !r.Time.IsZero() {
 		own, _ := r.SpaceByName(q.UserSession.LoginName)
 		p.StorageAtRisk = q.isOutOfCircle() || len(own.PendingEvictions) > 0 || own.SoleHolderHouse != ""
 		p.HasBackupPartner = slices.ContainsFunc(r.Backups, func(b status.Backup) bool { return b.Kind == "partner" })
@@ -149,6 +149,7 @@ func (q *request) setRootFolderProp(prop, value string) error {
 	ctx, cancel := context.WithTimeout(q.R.Context(), 3*time.Second)
 	defer cancel()
 	defer q.recentFiles.InvalidateUser(q.UserSession.Account)
+	defer q.rootFolders.InvalidateUser(q.UserSession.Account)
 	fs, err := q.cfg.SpaceOpener.Space(ctx, q.UserSession.Account, q.UserSession.LoginName)
 	if err == nil {
 		_, err = fs.SetProps(ctx, "/", map[string][]byte{prop: []byte(value)}, space.WriteOptions{})

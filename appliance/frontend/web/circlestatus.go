@@ -70,8 +70,17 @@ const maxEventLogLines = 100
 func (q *request) statusReport() (status.Report, bool) { return q.loadStatusReport(q.R.Context()) }
 
 func (q *request) loadStatusReport(ctx context.Context) (status.Report, bool) {
-	r, err := q.cfg.StatusReporter.Report(ctx)
-	if err != nil && ctx.Err() == nil {
+	return q.checkReport(q.cfg.StatusReporter.Report(ctx))
+}
+
+// homeReport returns the brief report on which the home page is based. It is zero if it is unavailable.
+func (q *request) homeReport() status.Report {
+	r, _ := q.checkReport(q.cfg.StatusReporter.BriefReport(q.R.Context(), q.UserSession.LoginName))
+	return r
+}
+
+func (q *request) checkReport(r status.Report, err error) (status.Report, bool) {
+	if err != nil && q.R.Context().Err() == nil {
 		q.cfg.Logger.Warn("cannot build status report", "err", err)
 	}
 	return r, err == nil

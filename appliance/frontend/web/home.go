@@ -107,9 +107,8 @@ func (s homeStatus) ShowsFirstCard() bool {
 	return s.Summary.Safety != status.LevelCritical || s.ActionCards[0].Urgency >= page.UrgencyWaiting
 }
 
-func (q *request) loadHomeStatus() homeStatus {
-	r, ok := q.statusReport()
-	if !ok {
+func (q *request) loadHomeStatus(r status.Report) homeStatus {
+	if r.Time.IsZero() {
 		return homeStatus{Summary: status.Summary{Safety: status.LevelUncertain, Text: q.Translate("home.unknown")}}
 	}
 	summary := r.SummaryFor(q.Translator, q.UserSession.LoginName, q.IsKeeper())
@@ -155,33 +154,37 @@ func (q *request) faultsCard(faults []status.Fault) page.ActionCard {
 // renderHome renders the home page, which is the Photos tab. If photos is nil, it loads them,
 // waiting at most homePageContentTimeout.
 func (q *request) renderHome(photos *page.HomePhotos) error {
-	if r, ok := q.statusReport(); ok && !q.isOutOfCircle() {
+	r := q.homeReport()
+	if !r.Time.IsZero() && !q.isOutOfCircle() {
 		for _, routes := range q.featureRoutes {
 			if routes.OnHomePage != nil {
 				routes.OnHomePage(q.Request, r)
 			}
 		}
 	}
+	if slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return len(s.PendingEvictions) > 0 }) {
+		r = q.homeReport() // seeing a notice on this page starts its period
+	}
 	var body homeBody
 	if gallery := q.featureRoutes.gallery(); gallery != nil {
 		toolbar := gallery.HomeToolbar(q.Request)
 		body.Toolbar = &toolbar
 	}
-	body.StatusPanel = q.loadHomeStatus()
-	body.ContentPanel = q.loadHomeContent(photos, homePageContentTimeout)
+	body.StatusPanel = q.loadHomeStatus(r)
+	body.ContentPanel = q.loadHomeContent(r, photos, homePageContentTimeout)
 	return q.Render("home", page.Page{Title: q.Translate("photos.title"), ActiveTab: "photos", Body: body, AutoUpdates: true, IsWide: true, ExtraStylesheet: "gallery.css"})
 }
 
 // handleLiveHomeStatus serves live updates of the status part of the home page.
 func (q *request) handleLiveHomeStatus() error {
 	return q.ServeLiveFragment("home", "live", func() (any, <-chan struct{}, error) {
-		return q.loadHomeStatus(), nil, nil
+		return q.loadHomeStatus(q.homeReport()), nil, nil
 	})
 }
 
 // handleLiveHomeContent serves live updates of the content part of the home page.
 func (q *request) handleLiveHomeContent() error {
 	return q.ServeLiveFragment("home", "things", func() (any, <-chan struct{}, error) {
-		return q.loadHomeContent(nil, homeLiveContentTimeout), nil, nil
+		return q.loadHomeContent(q.homeReport(), nil, homeLiveContentTimeout), nil, nil
 	})
 }

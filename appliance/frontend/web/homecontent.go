@@ -10,6 +10,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/recent"
+	"redhen/appliance/health/status"
 	"redhen/appliance/media/filetype"
 	"redhen/provision/text/collation"
 )
@@ -39,14 +40,14 @@ type recentFileRow struct{ Name, URL, Kind, FolderName, ModifiedAt string }
 
 // loadHomeContent loads the content of the home page, including the photos if they are nil. It
 // waits at most timeout for the user's space.
-func (q *request) loadHomeContent(photos *page.HomePhotos, timeout time.Duration) homeContent {
-	t, files := q.loadOwnContent(photos, timeout)
+func (q *request) loadHomeContent(r status.Report, photos *page.HomePhotos, timeout time.Duration) homeContent {
+	t, files := q.loadOwnContent(r, photos, timeout)
 	if t.PhotoCount == 0 {
 		t.Shared = q.featureRoutes.parts(q.Request, page.SlotHomeShared)
 		t.Links = q.featureRoutes.parts(q.Request, page.SlotHomeLinks)
 	}
 	if files != nil {
-		t.Checklist = q.loadSetupProgress(t, *files).checklist(q.Translator)
+		t.Checklist = q.loadSetupProgress(r, t, *files).checklist(q.Translator)
 		t.SuggestsOnlyAtHome = q.suggestsOnlyAtHome(*files)
 	}
 	return t
@@ -54,8 +55,8 @@ func (q *request) loadHomeContent(photos *page.HomePhotos, timeout time.Duration
 
 // loadOwnContent loads the user's own photos and recent files. files is nil if the latter are not
 // available yet.
-func (q *request) loadOwnContent(photos *page.HomePhotos, timeout time.Duration) (t homeContent, files *recent.Files) {
-	if reason := q.checkOwnSpaceLost(); reason != nil { // check first, or cached content would be shown for a space that no house has any more
+func (q *request) loadOwnContent(r status.Report, photos *page.HomePhotos, timeout time.Duration) (t homeContent, files *recent.Files) {
+	if reason := q.checkOwnSpaceLost(r); reason != nil { // check first, or cached content would be shown for a space that no house has any more
 		return q.unavailableContent(reason), nil
 	}
 	ctx, cancel := context.WithTimeout(q.R.Context(), timeout)
@@ -69,7 +70,9 @@ func (q *request) loadOwnContent(photos *page.HomePhotos, timeout time.Duration)
 		t.HomePhotos, err = q.recentPhotos.GetOrLoad(ctx, fs, q.photoOverviewLoader(gallery))
 	}
 	var loaded recent.Files
-	if err == nil {
+	if err == nil && t.PhotoCount > 0 { // the page then shows no other files
+		loaded, err = q.rootFolders.GetOrLoad(ctx, fs, recent.LoadRootFolder)
+	} else if err == nil {
 		loaded, err = q.recentFiles.GetOrLoad(ctx, fs, recent.LoadFiles)
 	}
 	switch {
@@ -98,8 +101,7 @@ func (q *request) photoOverviewLoader(gallery page.Gallery) recent.LoadFunc[page
 
 // checkOwnSpaceLost returns the reason why no house of the circle has the current user's files, or
 // nil if a house has them.
-func (q *request) checkOwnSpaceLost() error {
-	r, _ := q.statusReport() // on error, the empty report has no spaces
+func (q *request) checkOwnSpaceLost(r status.Report) error {
 	switch s, _ := r.SpaceByName(q.UserSession.LoginName); {
 	case len(s.OtherSideHouses) > 0:
 		return space.ErrSpaceOnOtherSideOfSplit

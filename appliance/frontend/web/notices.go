@@ -15,7 +15,7 @@ func (s *Server) AppNotifications(r *http.Request, who ident.AccountID, login st
 	q := &request{s, s.renderer.NewRequest(nil, r)} // no response is written, so the writer is nil
 	q.UserSession = account.Session{Account: who, LoginName: login}
 	q.SetLanguage(i18n.FromContext(r.Context()))
-	report, err := s.cfg.StatusReporter.Report(q.R.Context())
+	report, err := s.cfg.StatusReporter.BriefReport(q.R.Context(), login)
 	if err != nil {
 		return nil, err
 	}

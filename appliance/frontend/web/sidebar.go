@@ -28,7 +28,7 @@ func (s *Server) sidebar(r *page.Request, activeTab string) [][]page.SidebarEntr
 // other box, so it never calls them protected: that would stop being known with every write.
 func (q *request) statusEntry() page.SidebarEntry {
 	entry := page.SidebarEntry{Path: "/circle", Label: q.Translate("nav.status"), Icon: "status"}
-	report := q.cfg.StatusReporter.LastReport(q.R.Context())
+	report := q.cfg.StatusReporter.LastReport(q.R.Context(), q.UserSession.LoginName)
 	if report.Time.IsZero() || q.isOutOfCircle() {
 		return entry
 	}

@@ -54,6 +54,7 @@ type Server struct {
 
 	pendingLogins *pendingLoginStore
 	recentFiles   *recent.Cache[recent.Files]
+	rootFolders   *recent.Cache[recent.Files] // without the newest files
 	recentPhotos  *recent.Cache[page.HomePhotos]
 }
 
@@ -65,6 +66,7 @@ func New(cfg Config, features ...page.Routes) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{cfg: cfg, featureRoutes: features, mux: http.NewServeMux(), joinTracker: newJoinTracker(), shortLinks: newShortLinkStore(cfg.MonotonicNow), failedLogins: newFailedLoginTracker(cfg.Now), pendingLogins: newPendingLoginStore(cfg.MonotonicNow)}
+	s.rootFolders = recent.NewFilesCache(cfg.MonotonicNow)
 	s.recentFiles, s.recentPhotos = recent.NewFilesCache(cfg.MonotonicNow), recent.NewCache[page.HomePhotos](cfg.MonotonicNow, 0, 4) // the photo cache has a maximum age of 0, because the photo library knows when it has to reload
 	s.routeAccess, s.reachToken = map[string]string{}, rand.Text()
 	folders := []fs.FS{templates, wifiui.Templates}
@@ -85,11 +87,11 @@ func New(cfg Config, features ...page.Routes) (*Server, error) {
 		DescribeOtherHouses: s.describeOtherHouses,
 		IsPartitioned:       cfg.CircleRecords.Partitioned, IsCatchingUp: cfg.IsCatchingUp, IsPagePath: s.hasPage,
 		IsRestorePaused: func(ctx context.Context) bool {
-			r, err := cfg.StatusReporter.Report(ctx)
+			r, err := cfg.StatusReporter.BriefReport(ctx)
 			return err == nil && r.Restore != nil && r.Restore.IsPaused
 		},
 		FindLostNodes: func(ctx context.Context) map[[16]byte]bool {
-			r, _ := cfg.StatusReporter.Report(ctx) // without a report, no file is known to be lost
+			r, _ := cfg.StatusReporter.BriefReport(ctx) // without a report, no file is known to be lost
 			return r.LostNodes()
 		},
 	}, folders...)

@@ -23,6 +23,8 @@ type reportCache struct {
 	*collectedFacts
 	lastRequest uint64 // the last request that arrived before the facts were collected
 	fingerprint string // the result of circleFingerprint at that time
+	// nodeActivity is closed by the first activity at the node since then. It may be nil.
+	nodeActivity <-chan struct{}
 }
 
 // Report returns the state of the circle in the language of ctx. It accounts for every write that
@@ -30,6 +32,14 @@ type reportCache struct {
 // [Config.ReportMaxAge]. Report fails on a box that is in no circle.
 func (m *Monitor) Report(ctx context.Context) (status.Report, error) {
 	return m.report(ctx, m.cfg.ReportMaxAge)
+}
+
+// BriefReport is like [Monitor.Report], but may leave out spaces that have all their copies and nothing
+// to report, except the named ones; see [rules.Facts.WithoutRoutineSpaces]. It is for pages that neither
+// list nor count all spaces.
+func (m *Monitor) BriefReport(ctx context.Context, spaces ...string) (r status.Report, err error) {
+	err = m.withCurrentFacts(ctx, m.cfg.ReportMaxAge, func(c *reportCache) { r = c.briefReport(i18n.FromContext(ctx), spaces) })
+	return r, err
 }
 
 // FreshReport is like [Monitor.Report], but always queries the other boxes. A script needs that when
@@ -59,6 +69,7 @@ func (m *Monitor) withCurrentFacts(ctx context.Context, maxAge time.Duration, us
 	defer c.lock.Release(1)
 	if request > c.lastRequest && !m.isReportCacheCurrent(ctx, maxAge) {
 		lastRequest, fingerprint := c.requestCount.Load(), m.circleFingerprint()
+		nodeActivity := callIfSet(m.cfg.NodeActivity)
 		services := make(chan rules.Facts, 1)
 		go func() { services <- m.serviceFacts(ctx) }() // in parallel, because both wait for other boxes
 		f, err := m.collectFacts(ctx, 0)
@@ -70,6 +81,7 @@ func (m *Monitor) withCurrentFacts(ctx context.Context, maxAge time.Duration, us
 		c.collectedFacts = &collectedFacts{facts: f}
 		c.lastRequest = lastRequest
 		c.fingerprint = fingerprint
+		c.nodeActivity = nodeActivity
 		m.lastFacts.Store(c.collectedFacts) // a page that also calls LastReport then builds only one report
 	}
 	use(c)
@@ -87,6 +99,11 @@ func (m *Monitor) serviceFacts(ctx context.Context) (f rules.Facts) {
 // box since. Age alone is not enough: a report from just before a write would call it replicated.
 func (m *Monitor) isReportCacheCurrent(ctx context.Context, maxAge time.Duration) bool {
 	c := &m.reportCache
+	select {
+	case <-c.nodeActivity: // this spares reading the status of all spaces twice
+		return false
+	default:
+	}
 	if len(c.facts.BoxStatuses) == 0 || m.cfg.Now().Sub(c.facts.Now).Abs() >= maxAge || m.circleFingerprint() != c.fingerprint {
 		return false
 	}

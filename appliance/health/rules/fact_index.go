@@ -38,7 +38,7 @@ func newFactIndex(f Facts) *factIndex {
 	t := &factIndex{facts: f,
 		houseIDByBox: map[ident.BoxID]ident.HouseID{}, boxes: map[ident.BoxID]facts.Box{},
 		connections: map[ident.BoxID]status.Connection{}, boxStatuses: map[ident.BoxID]raftnode.Status{},
-		spaceHosting: make(map[ident.ShardID]status.SpaceHosting, len(f.Circle.Spaces)),
+		spaceHosting: map[ident.ShardID]status.SpaceHosting{},
 		shards:       make(map[ident.ShardID][]boxShard, len(f.Circle.Spaces)),
 	}
 	t.boxesByHouseName = slices.SortedStableFunc(slices.Values(f.Circle.Boxes), func(a, b facts.Box) int {
@@ -49,9 +49,14 @@ func newFactIndex(f Facts) *factIndex {
 	}
 	for _, st := range f.BoxStatuses {
 		t.boxStatuses[st.Box] = st
+		firsts := make([]boxShard, len(st.Shards)) // one allocation for all lists that begin with this box
 		for i := range st.Shards {
 			sh := &st.Shards[i]
-			t.shards[sh.Shard] = append(t.shards[sh.Shard], boxShard{st.Box, sh})
+			list := t.shards[sh.Shard]
+			if list == nil {
+				list = firsts[i : i : i+1]
+			}
+			t.shards[sh.Shard] = append(list, boxShard{st.Box, sh})
 		}
 	}
 	for _, b := range f.Circle.Boxes {

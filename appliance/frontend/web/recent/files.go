@@ -37,11 +37,17 @@ func NewFilesCache(now func() time.Time) *Cache[Files] {
 // most twice. If the thousand newest files do not contain enough documents, for example because
 // they are photos, a second scan asks only for known document extensions.
 func LoadFiles(ctx context.Context, fs *space.FS) (f Files, err error) {
-	if f.RootFolder, err = fs.Stat(ctx, "/"); err != nil {
+	if f, err = LoadRootFolder(ctx, fs); err != nil {
 		return f, err
 	}
 	f.NewestFiles, err = appendNewestFiles(ctx, fs, catalog.FileQuery{}, nil)
 	return f, err
+}
+
+// LoadRootFolder is like [LoadFiles] without the newest files.
+func LoadRootFolder(ctx context.Context, fs *space.FS) (Files, error) {
+	root, err := fs.Stat(ctx, "/")
+	return Files{RootFolder: root}, err
 }
 
 func appendNewestFiles(ctx context.Context, fs *space.FS, q catalog.FileQuery, list []space.Info) ([]space.Info, error) {

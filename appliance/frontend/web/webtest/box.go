@@ -96,6 +96,11 @@ func (b *Box) Accounts() ([]circlestate.Account, error) {
 // Report returns an empty status report.
 func (b *Box) Report(context.Context) (status.Report, error) { return status.Report{}, nil }
 
+// BriefReport returns an empty status report.
+func (b *Box) BriefReport(context.Context, ...string) (status.Report, error) {
+	return status.Report{}, nil
+}
+
 // EarlyPurgeEvents returns no events.
 func (b *Box) EarlyPurgeEvents(ident.AccountID, *i18n.Translator, int) ([]eventlog.Line, error) {
 	return nil, nil
