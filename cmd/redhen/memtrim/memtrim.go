@@ -22,7 +22,9 @@ const (
 // Unless GOGC is set, it also has a large heap collected more often. It runs until ctx is done.
 func RunTrimmer(ctx context.Context) {
 	if os.Getenv("GOGC") == "" {
-		go adjustGCPercent(ctx, readLiveHeapBytes, debug.SetGCPercent)
+		collected := make(chan struct{}, 1)
+		signalCollections(ctx, collected)
+		go adjustGCPercent(ctx, collected, readLiveHeapBytes, debug.SetGCPercent)
 	}
 	trimLoop(ctx, readHeapStats, releaseMemory)
 }

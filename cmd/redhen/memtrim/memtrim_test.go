@@ -56,12 +56,29 @@ func TestAdjustGCPercent_LowersTargetOnlyWhileHeapStaysLarge(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(len(liveMiB))*pollInterval+time.Second)
 		defer cancel()
 		var got [][2]int
-		adjustGCPercent(ctx, func() uint64 { step++; return liveMiB[step] << 20 }, func(percent int) int {
+		adjustGCPercent(ctx, nil, func() uint64 { step++; return liveMiB[step] << 20 }, func(percent int) int {
 			got = append(got, [2]int{step, percent})
 			return 0
 		})
-		if want := [][2]int{{4, largeHeapGCPercent}, {6, defaultGCPercent}}; !slices.Equal(got, want) {
+		if want := [][2]int{{1, 30}, {2, defaultGCPercent}, {3, 90}, {4, largeHeapGCPercent}, {6, defaultGCPercent}}; !slices.Equal(got, want) {
 			t.Errorf("the steps and percentages are %v, want %v", got, want)
 		}
 	})
+}
+
+func TestSignalCollections_SignalsEachOne(t *testing.T) {
+	collected := make(chan struct{}, 1)
+	signalCollections(t.Context(), collected)
+	deadline := time.Now().Add(time.Minute)
+	for signals := 0; signals < 3; {
+		runtime.GC()
+		select {
+		case <-collected:
+			signals++
+		case <-time.After(10 * time.Millisecond): // the next cleanup may have been added after the collection
+			if time.Now().After(deadline) {
+				t.Fatalf("got only %d signals", signals)
+			}
+		}
+	}
 }
