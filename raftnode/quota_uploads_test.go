@@ -16,7 +16,7 @@ func TestQuota_CountsCommonContentsOnceAfterRandomChanges(t *testing.T) {
 	testtier.LongOnly(t)
 	const size = 100
 	withKeeperReserve(t, "a", 2, func(w freeSpaceFixture) {
-		album, err := w.ownerBox.CreateSpace(w.ctx, "album")
+		album, err := w.ownerBox.CreateSpace(w.ctx, "zebra") // its ID follows that of w.space, which is therefore counted first
 		w.must(err)
 		waitForVoterCount(w.T, w.ctx, w.circle, album, 1)
 		rng, owner := rand.New(rand.NewPCG(1, 1)), w.ownerBox.KeeperAccountID

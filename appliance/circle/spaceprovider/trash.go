@@ -36,7 +36,14 @@ func (p Provider) TrashPurger(now func() time.Time) trash.Purger {
 			hook(ctx, sp)
 		}
 	}
-	return trash.Purger{CircleState: p.raftNode, OpenStore: open, OpenAlbum: openAlbum, BeforePurge: beforePurge, Now: now}
+	return trash.Purger{
+		CircleState:    p.raftNode,
+		OpenStore:      open,
+		OpenAlbum:      openAlbum,
+		BeforePurge:    beforePurge,
+		RetainsNothing: func(id ident.ShardID) bool { return p.raftNode.Space(id).RetainsNothing() },
+		Now:            now,
+	}
 }
 
 // sharedSpaceTrashStore is the store through which the trash accesses an album or a hosted website.

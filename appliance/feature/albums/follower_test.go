@@ -3,7 +3,6 @@
 package albums_test
 
 import (
-	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -19,6 +18,7 @@ import (
 	"redhen/appliance/media/photometa"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/fsm/visibility"
 )
 
@@ -122,23 +122,36 @@ func TestFollower_PassesOnChanges(t *testing.T) {
 // Uploads change the folder of the originals, so the follower relies on the names that have changed.
 func TestFollower_FindsRandomEditsAmongUploads(t *testing.T) {
 	withTestEnv(t, func(f testEnv) {
-		e := f.follow("owner", f.createAlbum("Summer"))
+		a := f.createAlbum("Summer")
+		e, ownersView := f.follow("adder", a), f.userFS("owner", a.SpaceName)
 		rng := rand.New(rand.NewPCG(1, 1))
 		names := []string{"/a.jpg", "/b.jpg", "/c.jpg"}
-		want := map[string]string{}
 		for _, name := range names {
 			e.add("/Camera" + name)
-			want[name] = ""
 		}
-		for n := range 20 {
+		time.Sleep(time.Minute)
+		for n := range 60 {
 			upload := fmt.Sprint("/Camera/", n, ".jpg")
 			e.writeFile(e.own, upload, upload)
-			if rng.IntN(3) == 0 {
-				name := names[rng.IntN(len(names))]
-				want[name] = map[string]string{"": "hidden", "hidden": ""}[want[name]]
-				e.set(e.own, "/Camera"+name, photometa.VisibilityProp, []byte(cmp.Or(want[name], "archived")))
+			switch rng.IntN(8) {
+			case 0, 1, 2:
+				value := []string{"hidden", "archived"}[rng.IntN(2)]
+				e.set(e.own, "/Camera"+names[rng.IntN(len(names))], photometa.VisibilityProp, []byte(value))
+			case 3:
+				e.rewindAs("adder", "adder", time.Now().Add(-10*time.Second))
+			case 4: // a former member can still withdraw a photo
+				member := circlestate.SpaceMember{Account: f.accountIDs["adder"], Permission: circlestate.Permission(2 * rng.IntN(2))}
+				_ = albumsOf(f).SetMemberPermission(f.t.Context(), f.accountIDs["owner"], a.SpaceName, member) // that may be no change
 			}
-			e.want(photometa.VisibilityProp, want)
+			time.Sleep(3 * time.Second)
+			for _, name := range names {
+				original, err := e.own.Stat(f.t.Context(), "/Camera"+name)
+				e.must(err)
+				_, err = ownersView.Stat(f.t.Context(), name)
+				if isHidden := visibility.IsConcealed(original.Props); isHidden != (err != nil) {
+					f.t.Fatalf("step %d: %s is hidden: %v, but a lookup of its copy gives %v", n, name, isHidden, err)
+				}
+			}
 		}
 	})
 }
@@ -209,7 +222,12 @@ func TestFollower_MatchesEarlierCopies(t *testing.T) {
 // the follower has set.
 func (e followEnv) rewind(spaceName string, to time.Time) {
 	e.t.Helper()
-	sp, err := e.Core().Spaces.NewRewindService().Open(e.accountIDs["owner"], spaceName)
+	e.rewindAs("owner", spaceName, to)
+}
+
+func (e followEnv) rewindAs(login, spaceName string, to time.Time) {
+	e.t.Helper()
+	sp, err := e.Core().Spaces.NewRewindService().Open(e.accountIDs[login], spaceName)
 	e.must(err)
 	e.must(errOf(sp.Rewind(e.t.Context(), rewind.Request{To: to, Reopen: catalog.Withdrawals{Hidden: true}}, func(int, int) {})))
 }
@@ -314,5 +332,54 @@ func TestFollower_SurvivesFireAndPartition(t *testing.T) {
 		time.Sleep(time.Minute)
 		e.remove("/b.jpg")
 		e.wantVisibility("/b.jpg", "deleted")
+	})
+}
+
+// The box that is cut off hides copies at once, and leaves all other changes until the circle is back.
+func TestFollower_OnlyHidesInAPartition(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := appliancetest.New(t, testFeatures, appliancetest.Config{})
+		oak := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
+		oak.CreateCircle("Henhouse", "owner")
+		for _, name := range []string{"elm", "ash"} {
+			w.StartBox(name, name+" street", w.Net.AddMachine()).Join(oak, name)
+		}
+		w.WaitSettled()
+		acc, err := oak.Circle().Account("owner")
+		f := testEnv{oak, t, map[string]ident.AccountID{"owner": acc.ID}}
+		f.must(err)
+		a, err := albumsOf(oak).CreateAlbum(t.Context(), acc.ID, album.CreateOptions{Title: "Summer"})
+		f.must(err)
+		e := f.follow("owner", a)
+		for _, path := range []string{"/Camera/a.jpg", "/Camera/b.jpg", "/Camera/c.jpg"} {
+			e.add(path)
+		}
+		w.WaitForReplication(3, 5*time.Minute)
+
+		others := slices.DeleteFunc(slices.Clone(w.Boxes()), func(b *appliancetest.Box) bool { return b == oak })
+		for _, b := range others {
+			b.Crash()
+		}
+		time.Sleep(time.Minute)
+		want := map[string]string{"/a.jpg": "", "/b.jpg": "", "/c.jpg": ""}
+		e.set(e.own, "/Camera/c.jpg", photometa.CaptionProp, []byte("Lake"))
+		for i, name := range []string{"/a.jpg", "/b.jpg"} { // the follower must find each among pending uploads
+			e.writeFile(e.own, fmt.Sprint("/Camera/", i, ".jpg"), fmt.Sprint(i))
+			e.want(photometa.VisibilityProp, want)
+			e.set(e.own, "/Camera"+name, photometa.VisibilityProp, []byte("hidden"))
+			want[name] = "hidden"
+			e.want(photometa.VisibilityProp, want)
+		}
+		e.set(e.own, "/Camera/a.jpg", photometa.VisibilityProp, nil)
+		e.want(photometa.VisibilityProp, want)
+		e.want(photometa.CaptionProp, map[string]string{"/c.jpg": ""})
+
+		for _, b := range others {
+			b.Start()
+		}
+		time.Sleep(2 * time.Minute)
+		want["/a.jpg"] = ""
+		e.want(photometa.VisibilityProp, want)
+		e.want(photometa.CaptionProp, map[string]string{"/c.jpg": "Lake"})
 	})
 }

@@ -14,7 +14,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"redhen/appliance/files/audience"
+	"redhen/appliance/files/rewind"
 	"redhen/appliance/files/space"
+	"redhen/appliance/files/trash"
 	"redhen/provision/ident"
 	"redhen/provision/testtier"
 	"redhen/provision/testtier/testkit"
@@ -37,6 +39,7 @@ func TestShared_PagesManyShares(t *testing.T) {
 			path := fmt.Sprintf("/Taxes/note %03d.txt", i)
 			e.MustWrite("ada", path, []byte("text"))
 			must(t, e.setShareRight(path, "bert", circlestate.PermissionView))
+			time.Sleep(time.Second)
 		}
 		title := func(n int) string { return fmt.Sprintf("<bdi>note %03d.txt</bdi>", n) }
 		bert := e.LoggedInBrowser("bert")
@@ -47,6 +50,14 @@ func TestShared_PagesManyShares(t *testing.T) {
 		bert.Get("/files/bert").WantText("note 200.txt", "@files.shared.all").WantNo("note 201.txt")
 		bert.Get("/files/bert?q=259").WantText("note 259.txt").WantNo("note 258.txt")
 		e.LoggedInBrowser("carl").Get("/shared/folders").WantText("@sharedtab.none").WantNo("note 001")
+
+		for range 2 { // the second list skips the shares whose files were too old for the first
+			bert.Get("/files/bert?view=recent").WantText("note 161.txt", "note 260.txt").WantNo("note 160.txt")
+		}
+		e.MustWrite("ada", "/Taxes/note 007.txt", []byte("changed"))
+		bert.Get("/files/bert?view=recent").WantText("note 007.txt", "note 162.txt").WantNo("note 161.txt")
+		e.setShareRight("/Taxes/note 260.txt", "bert", circlestate.PermissionNone) // reports that the share has ended
+		bert.Get("/files/bert?view=recent").WantText("note 161.txt").WantNo("note 260.txt")
 	})
 }
 
@@ -55,7 +66,10 @@ func (e *sheetEnv) changeSharesRandomly(rng *rand.Rand, own *space.FS, paths []s
 	ctx := e.t.Context()
 	path := paths[rng.IntN(len(paths))]
 	var err error
-	switch step := rng.IntN(8); {
+	switch step := rng.IntN(9); {
+	case step == 8:
+		sp := testkit.Value(e.Core().Spaces.NewRewindService().Open(own.Account(), "ada"))
+		_, err = sp.Rewind(ctx, rewind.Request{To: time.Now().Add(-5 * time.Second)}, func(int, int) {})
 	case step < 4:
 		err = e.setShareRight(path, []string{"bert", "carl"}[rng.IntN(2)], circlestate.Permission(rng.IntN(3)))
 	case step == 4:
@@ -87,17 +101,40 @@ func (e *sheetEnv) checkShareShortcuts(own *space.FS, paths []string) {
 		}
 	}
 	e.checkSearchShortcut(own.Account())
+	e.checkMembersShortcut(ident.AccountID(e.id("bert")))
 	quick := albums.Audience()
 	thorough := audience.Service{CircleState: quick.CircleState, OpenSpace: quick.OpenSpace, Now: quick.Now}
 	all := testkit.Value(thorough.Load(ctx, own))
+	located := testkit.Value(quick.Load(ctx, own))
 	for _, path := range paths {
 		entry, err := own.Stat(ctx, path)
 		if err != nil {
 			continue
 		}
+		if d := cmp.Diff(all.Readers(entry), located.Readers(entry)); d != "" {
+			e.t.Fatalf("readers of %s (-looked up +located):\n%s", path, d)
+		}
 		some := testkit.Value(quick.LoadFor(ctx, own, entry))
 		if d := cmp.Diff(all.Readers(entry), some.Readers(entry)); d != "" {
 			e.t.Fatalf("readers of %s (-all +some):\n%s", path, d)
+		}
+	}
+}
+
+// checkMembersShortcut checks that the loads of one request can share their lookups.
+func (e *sheetEnv) checkMembersShortcut(member ident.AccountID) {
+	ctx, albums := e.t.Context(), albumsOf(e.Box)
+	quick := albums.Audience().ForOneRequest()
+	for _, a := range testkit.Value(albums.ListForUser(member)) {
+		view := albums.FS(a, member)
+		for entry, err := range view.Find(ctx, "/", catalog.FileQuery{}) {
+			if err != nil {
+				break // the share is in the trash
+			}
+			want := testkit.Value(albums.Audience().Load(ctx, view)).Readers(entry)
+			if d := cmp.Diff(want, testkit.Value(quick.LoadFor(ctx, view, entry)).Readers(entry)); d != "" {
+				e.t.Fatalf("readers of %s in %s (-all +shared lookups):\n%s", entry.Path, a.Title, d)
+			}
 		}
 	}
 }
@@ -111,7 +148,7 @@ func (e *sheetEnv) checkSearchShortcut(owner ident.AccountID) {
 			if err != nil {
 				continue // the share is in the trash
 			}
-			if got := albums.NewShareFinder().MayMatch(a.Share, collation.ParseQuery(text)); got != (len(found) > 0) {
+			if got := albums.NewShareFinder().MayMatch(a.Summary(), collation.ParseQuery(text)); got != (len(found) > 0) {
 				e.t.Fatalf("MayMatch(%s, %q) = %v, but the search finds %v", a.Title, text, got, found)
 			}
 		}
@@ -158,5 +195,33 @@ func TestShared_DotAndRecentFollowAChangeInOneShare(t *testing.T) {
 
 		e.setShareRight("/Taxes", "bert", circlestate.PermissionNone) // reports that the share has ended
 		bert.Get("/files/bert?view=recent").WantNo("later.txt", "bill.pdf")
+	})
+}
+
+// The owner's uploads cause no new count of what members store, but these changes of the owner's do.
+func TestShares_MemberUsageFollowsTheOwnersChanges(t *testing.T) {
+	runWithSheet(t, func(e *sheetEnv) {
+		ctx, own, bert := e.t.Context(), e.ownFiles("ada"), ident.AccountID(e.id("bert"))
+		must(e.t, e.setShareRight("/Taxes", "bert", circlestate.PermissionAdd))
+		testkit.Value(e.albumView("bert", e.wantAlbums("bert", 1)[0]).Put(ctx, "/his.txt", strings.NewReader("12345"), space.PutOptions{}))
+		wantBytes := func(after string, want int64) {
+			time.Sleep(10 * time.Second)
+			if got := e.RaftNode().UserQuotas()[bert].BytesAsMember; got != want {
+				e.t.Errorf("after %s, Bert stores %d bytes, want %d", after, got, want)
+			}
+		}
+		wantBytes("his upload", 5)
+		testkit.Value(own.Move(ctx, "/Taxes/his.txt", "/his.txt", space.MoveOptions{}))
+		wantBytes("a move out of the share", 0)
+		testkit.Value(own.Move(ctx, "/his.txt", "/Taxes/his.txt", space.MoveOptions{}))
+		testkit.Value(own.Remove(ctx, "/Taxes/his.txt", space.WriteOptions{}))
+		wantBytes("a deletion", 5)
+		purger := e.Core().Spaces.TrashPurger(time.Now)
+		if usage, _ := purger.ListUsage(ctx, own.Account()); len(usage) != 1 {
+			e.t.Errorf("the spaces with a trash are %+v, want Ada's", usage)
+		}
+		preview := testkit.Value(purger.Preview(ctx, own.Account(), "ada", []catalog.NodeID{catalog.RootNodeID}))
+		must(e.t, purger.Purge(ctx, preview, nil, trash.EraseNow))
+		wantBytes("a permanent deletion", 0)
 	})
 }

@@ -37,6 +37,7 @@ type Service struct {
 	Now func() time.Time
 
 	replicaOf func(ident.ShardID) space.Replica // may be nil
+	memo      *requestMemo                      // see [Service.ForOneRequest]
 }
 
 // NewService returns a Service that reads each space through a read-only copy of its full view.
@@ -51,7 +52,7 @@ func NewService(circle CircleState, fullView func(circlestate.Space, ident.Accou
 }
 
 // Load returns the grants that apply in a user's view, which may be confined to a folder share. It
-// costs one lookup for each shared or linked entry of the space.
+// costs one lookup for each linked entry of the space, and without a replica for each shared one.
 func (s Service) Load(ctx context.Context, view *space.FS) (*Grants, error) {
 	g, whole, err := s.begin(ctx, view)
 	if err != nil {
@@ -60,7 +61,7 @@ func (s Service) Load(ctx context.Context, view *space.FS) (*Grants, error) {
 	if err := s.selectAll(ctx, g); err != nil {
 		return nil, err
 	}
-	return g.locateAll(ctx, whole)
+	return s.locateAll(ctx, g, whole)
 }
 
 // LoadSpace is like [Service.Load] for a whole space, on behalf of no user. The ID must not be that
@@ -80,7 +81,7 @@ func (s Service) LoadSpace(ctx context.Context, id ident.ShardID) (*Grants, erro
 	if err != nil {
 		return nil, err
 	}
-	return g.locateAll(ctx, g.view)
+	return s.locateAll(ctx, g, g.view)
 }
 
 // LoadFor is like [Service.Load], but the result answers only [Grants.Readers], and only for the
@@ -111,14 +112,15 @@ func (s Service) LoadFor(ctx context.Context, view *space.FS, entries ...space.I
 		return nil, err
 	}
 	if hasCollection {
-		return g.locateAll(ctx, whole)
+		return s.locateAll(ctx, g, whole)
 	}
-	return g.locate(ctx, whole, g.grantedNodes())
+	return s.locate(ctx, g, whole)
 }
 
 // loadFromFolders completes g with the grants on some entries, and on the folders above them.
 func (s Service) loadFromFolders(ctx context.Context, g *Grants, whole *space.FS, entries []space.Info, folders []string) (*Grants, error) {
-	found, err := lookUpAll(ctx, folders, whole.Stat)
+	folders = slices.DeleteFunc(folders, func(dir string) bool { return dir == g.root })
+	found, err := lookUpAll(ctx, folders, s.statFolder(whole))
 	if err != nil {
 		return nil, err
 	}
@@ -152,9 +154,14 @@ func (s Service) begin(ctx context.Context, view *space.FS) (_ *Grants, whole *s
 	if id.Root == catalog.RootNodeID {
 		return g, view, nil
 	}
-	whole, err = s.OpenSpace(g.space)
+	whole, err = remember(s.memo, wholeViewMemoKey(id.Shard), func() (*space.FS, error) { return s.OpenSpace(g.space) })
 	if err != nil {
 		return nil, nil, err
+	}
+	if shared := s.rememberedShare(id); shared.Path != "" {
+		g.rootNode = shared.Node
+		g.root = shared.Path
+		return g, whole, nil
 	}
 	g.rootNode, err = rootNode(ctx, view)
 	if err != nil {
@@ -170,13 +177,15 @@ func (s Service) begin(ctx context.Context, view *space.FS) (_ *Grants, whole *s
 
 // newGrants returns the grants of a space, of which none is selected yet.
 func (s Service) newGrants(id ident.ShardID) (*Grants, error) {
-	var index *grantIndex
-	err := s.CircleState.ViewCircleState(func(v circlestate.View) error {
-		index = readGrantIndex(v, id)
-		if !index.exists {
-			return space.ErrNotFound
-		}
-		return nil
+	index, err := remember(s.memo, indexMemoKey(id), func() (index *grantIndex, err error) {
+		err = s.CircleState.ViewCircleState(func(v circlestate.View) error {
+			index = readGrantIndex(v, id)
+			if !index.exists {
+				return space.ErrNotFound
+			}
+			return nil
+		})
+		return index, err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("read grants: %w", err)
@@ -185,11 +194,11 @@ func (s Service) newGrants(id ident.ShardID) (*Grants, error) {
 }
 
 // locateAll finds the paths of all grants, and adds the members of calendars and address books.
-func (g *Grants) locateAll(ctx context.Context, whole *space.FS) (*Grants, error) {
+func (s Service) locateAll(ctx context.Context, g *Grants, whole *space.FS) (*Grants, error) {
 	if err := g.locateChosenFolders(ctx, whole); err != nil {
 		return nil, err
 	}
-	g, err := g.locate(ctx, whole, g.grantedNodes())
+	g, err := s.locate(ctx, g, whole)
 	if err != nil || !g.isPersonal || g.root != "/" {
 		return g, err
 	}
@@ -210,24 +219,40 @@ func isInCollectionRoot(path string) bool {
 	return slices.ContainsFunc(collectionRoots, func(dir string) bool { return path != dir && space.IsWithin(path, dir) })
 }
 
-func (g *Grants) grantedNodes() []catalog.NodeID {
-	nodes := map[catalog.NodeID]bool{}
-	for _, grant := range g.grants {
-		if grant.Node != catalog.RootNodeID {
-			nodes[grant.Node] = true
+// sortGrantedNodes returns the granted entries whose places the local replica keeps track of, because
+// they are shared, and the nodes of all others.
+func (s Service) sortGrantedNodes(g *Grants) (shared []space.Info, others []catalog.NodeID) {
+	var locations catalog.ShareLocations
+	if g.isPersonal {
+		locations, _ = s.LocateShares(g.space.ID)
+	}
+	seen := map[catalog.NodeID]bool{catalog.RootNodeID: true}
+	for i := range g.grants {
+		grant := &g.grants[i]
+		if seen[grant.Node] {
+			continue
+		}
+		seen[grant.Node] = true
+		entry := locations.Of(grant.Node)
+		if grant.Reason == Member && entry.Path != "" && entry.Node == grant.Node {
+			shared = append(shared, space.Info{NodeID: entry.Node, Path: entry.Path, IsDir: grant.fileShare == 0})
+		} else {
+			others = append(others, grant.Node)
 		}
 	}
-	return slices.Collect(maps.Keys(nodes))
+	return shared, others
 }
 
-func (g *Grants) locate(ctx context.Context, whole *space.FS, nodes []catalog.NodeID) (*Grants, error) {
+// locate finds the paths of the grants on files and folders.
+func (s Service) locate(ctx context.Context, g *Grants, whole *space.FS) (*Grants, error) {
+	shared, nodes := s.sortGrantedNodes(g)
 	found, err := lookUpAll(ctx, nodes, func(ctx context.Context, node catalog.NodeID) (space.Info, error) {
 		return whole.Locate(ctx, node[:])
 	})
 	if err != nil {
 		return nil, err
 	}
-	g.setPaths(found)
+	g.setPaths(append(found, shared...))
 	return g, nil
 }
 
@@ -249,21 +274,26 @@ func (g *Grants) setPaths(entries []space.Info) {
 // lookUpAll returns the entries that exist for the keys, in any order.
 func lookUpAll[K any](ctx context.Context, keys []K, lookUp func(context.Context, K) (space.Info, error)) (found []space.Info, _ error) {
 	var mu sync.Mutex
+	add := func(ctx context.Context, key K) error {
+		entry, err := lookUp(ctx, key)
+		if errors.Is(err, space.ErrNotFound) {
+			return nil
+		} else if err != nil {
+			return fmt.Errorf("look up shared entry: %w", err)
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		found = append(found, entry)
+		return nil
+	}
+	if len(keys) == 1 { // a goroutine costs more than a local lookup
+		err := add(ctx, keys[0])
+		return found, err
+	}
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(maxConcurrentLookups)
 	for _, key := range keys {
-		group.Go(func() error {
-			entry, err := lookUp(ctx, key)
-			if errors.Is(err, space.ErrNotFound) {
-				return nil
-			} else if err != nil {
-				return fmt.Errorf("look up shared entry: %w", err)
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			found = append(found, entry)
-			return nil
-		})
+		group.Go(func() error { return add(ctx, key) })
 	}
 	err := group.Wait()
 	return found, err

@@ -43,6 +43,11 @@ func (s Service) areSharedFilesAsRecorded(g *Grants) bool {
 	if len(g.index.fileShares) == 0 {
 		return true
 	}
+	areRecorded, _ := remember(s.memo, recordedMemoKey(g.space.ID), func() (bool, error) { return s.checkSharedFiles(g), nil })
+	return areRecorded
+}
+
+func (s Service) checkSharedFiles(g *Grants) bool {
 	locations, ok := s.LocateShares(g.space.ID)
 	if !ok || locations.HasReplacedFile() {
 		return false

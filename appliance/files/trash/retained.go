@@ -79,11 +79,16 @@ func (p Purger) Usage(ctx context.Context, user ident.AccountID, name string) (S
 // isComplete is false if some space could not be read.
 func (p Purger) ListUsage(ctx context.Context, user ident.AccountID) (list []SpaceUsage, isComplete bool) {
 	var spaces []circlestate.Space
+	var canSkip bool
 	isComplete = p.CircleState.ViewCircleState(func(v circlestate.View) error {
 		spaces = v.SpacesOf(user)
+		canSkip = p.RetainsNothing != nil && v.FormatLevel() >= MinPurgeFormatLevel
 		return nil
 	}) == nil
 	for _, sp := range spaces {
+		if canSkip && p.RetainsNothing(sp.ID) { // true of most albums
+			continue
+		}
 		switch u, err := p.Usage(ctx, user, sp.Name); {
 		case err != nil:
 			isComplete = isComplete && errors.Is(err, space.ErrNotFound)

@@ -39,10 +39,13 @@ type Store interface {
 	QueryRetained(context.Context, catalog.RetainedQuery) (catalog.RetainedPage, error)
 }
 
-// Purger purges items from the trash of any user. All fields but BeforePurge are required.
+// Purger purges items from the trash of any user. All fields but the first two are required.
 type Purger struct {
 	// BeforePurge is called before items leave the list of a space's trash.
 	BeforePurge func(context.Context, circlestate.Space)
+	// RetainsNothing reports whether a space is known to have an empty trash and no old versions.
+	RetainsNothing func(ident.ShardID) bool
+
 	CircleState CircleState
 	OpenStore   func(circlestate.Space) Store
 	// OpenAlbum returns a user's view of an album. The user can purge only what its trash lists.

@@ -89,16 +89,6 @@ func (a *Album) isListedFor(user ident.AccountID) bool {
 	return a.DeletedAt.IsZero() && !a.IsLinkOnly && !a.isSharedInPlaceBy(user)
 }
 
-// ListPhotoAlbums is like [Albums.ListForUser] without the shared folders and files.
-func (albums Albums) ListPhotoAlbums(user ident.AccountID) ([]Album, error) {
-	return albums.listMatching(user, func(a *Album) bool { return !a.IsSharedFolder && a.isListedFor(user) })
-}
-
-// ListSharedFolders is like [Albums.ListForUser] for only the shared folders and files.
-func (albums Albums) ListSharedFolders(user ident.AccountID) ([]Album, error) {
-	return albums.listMatching(user, func(a *Album) bool { return a.IsSharedFolder && a.isListedFor(user) })
-}
-
 // ListWithLinkOnly is like [Albums.ListForUser], but includes the albums that exist only as the
 // target of a share link.
 func (albums Albums) ListWithLinkOnly(user ident.AccountID) ([]Album, error) {

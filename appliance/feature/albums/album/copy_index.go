@@ -2,7 +2,6 @@ package album
 
 import (
 	"context"
-	"slices"
 
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
@@ -45,6 +44,40 @@ func (x CopyIndex) PathOfCopy(file space.Info) string {
 	return x.byNameAndSize[nameAndSize{file.Name, file.Size}]
 }
 
+// Originals is a set of a user's own files, which can be compared with many albums.
+type Originals struct {
+	nodes         map[catalog.NodeID]bool
+	namesAndSizes map[nameAndSize]bool
+}
+
+// NewOriginals returns the set of the files.
+func NewOriginals(files []space.Info) Originals {
+	o := Originals{make(map[catalog.NodeID]bool, len(files)), make(map[nameAndSize]bool, len(files))}
+	for _, file := range files {
+		o.nodes[file.NodeID] = true
+		o.namesAndSizes[nameAndSize{file.Name, file.Size}] = true
+	}
+	return o
+}
+
+// HasCopyOfAny reports whether [CopyIndex.PathOfCopy] finds one of the originals.
+func (x CopyIndex) HasCopyOfAny(o Originals) bool {
+	return haveCommonKey(x.byOriginal, o.nodes) || haveCommonKey(x.byNameAndSize, o.namesAndSizes)
+}
+
+// haveCommonKey iterates over the smaller of two maps.
+func haveCommonKey[K comparable, A, B any](a map[K]A, b map[K]B) bool {
+	if len(a) > len(b) {
+		return haveCommonKey(b, a)
+	}
+	for key := range a {
+		if _, ok := b[key]; ok {
+			return true
+		}
+	}
+	return false
+}
+
 // FollowsDeletionOf reports whether a copy in the album disappears when its original is deleted.
 func (a Album) FollowsDeletionOf(original space.Info) bool {
 	return a.Share == nil && followedAlbum{Space: a.record}.followsDeletionOf(original.NodeID)
@@ -56,11 +89,10 @@ func (a Album) FollowsHidingOf(space.Info) bool { return a.Share == nil }
 // ListWithCopiesOf returns the albums that may hold copies of a user's files, including those of
 // [Albums.ListOthersWithPhotosOf]. After an error, the list may be incomplete.
 func (albums Albums) ListWithCopiesOf(ctx context.Context, user ident.AccountID) ([]Album, error) {
-	list, err := albums.ListWithLinkOnly(user)
+	list, err := albums.listMatching(user, func(a *Album) bool { return a.DeletedAt.IsZero() && a.Share == nil }) // a folder share holds no copies
 	if err != nil {
 		return nil, err
 	}
-	list = slices.DeleteFunc(list, func(a Album) bool { return a.Share != nil }) // a folder share holds no copies
 	others, err := albums.ListOthersWithPhotosOf(ctx, user)
 	return append(list, others...), err
 }

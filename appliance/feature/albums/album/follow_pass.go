@@ -29,6 +29,7 @@ const (
 
 // albumIndex lists the files of one user in one album that have an original or may have one.
 type albumIndex struct {
+	fs           *space.FS      // the whole album; nil before it is first read
 	digest       catalog.Digest // of the album when it was read; zero before that
 	copies       map[catalog.NodeID]*indexedCopy
 	isIrrelevant bool // the album has no file of this user
@@ -96,14 +97,17 @@ type copyUpdate struct {
 }
 
 func (p *followPass) followAlbum(ctx context.Context, sp circlestate.Space, index *albumIndex) error {
-	a := followedAlbum{sp, space.New(p.Albums.fullViewConfig(sp, p.owner))}
+	if index.fs == nil {
+		index.fs = space.New(p.Albums.fullViewConfig(sp, p.owner))
+	}
+	a := followedAlbum{sp, index.fs}
 	changed := a.fs.Changed()
 	p.albumChanges = append(p.albumChanges, changed)
 	// A closed channel is replaced. A partitioned replica also shows the unapplied end of its log, and
 	// closes no channel when it begins to do so.
 	if changed != index.rootChanged || index.lastRoot == (catalog.Digest{}) || p.Replica(sp.ID).Partitioned() {
 		index.rootChanged = changed
-		index.lastRoot = p.Albums.localRootDigest(sp.ID)
+		index.lastRoot = p.Albums.LocalRootDigest(sp.ID)
 	}
 	files, err := p.readCopies(ctx, a, index)
 	if err != nil {
@@ -186,11 +190,13 @@ func (p *followPass) isCurrent(ctx context.Context, c *indexedCopy) bool {
 	if c.isUnmatched || c.node == nil {
 		return c.isUnmatched
 	}
-	digest := p.folderDigest(ctx, c.folder)
-	if digest != (catalog.Digest{}) && digest == c.folderDigest {
+	folder := p.folder(ctx, c.folder)
+	digest, isLost := folder.info.DirDigest, !c.searchedAt.IsZero()
+	isSameState := digest != (catalog.Digest{}) && digest == c.folderDigest
+	if isSameState && (isLost || !folder.hasUndoneChanges) {
 		return true
 	}
-	if !c.searchedAt.IsZero() {
+	if isLost {
 		isSearchDue := p.Now().Sub(c.searchedAt).Abs() >= lostSearchInterval
 		p.needsLaterPass = p.needsLaterPass || !isSearchDue
 		return !isSearchDue

@@ -2,6 +2,7 @@ package album
 
 import (
 	"path"
+	"slices"
 	"sync"
 	"time"
 
@@ -31,9 +32,11 @@ func (albums Albums) NewShareFinder() *ShareFinder {
 	return &ShareFinder{albums: albums, bySpace: map[ident.ShardID]catalog.ShareLocations{}}
 }
 
-// Find returns the entry of a folder share. It returns the zero value if share is nil, or if this box
-// has no replica of the owner's space.
-func (f *ShareFinder) Find(share *circlestate.Share) catalog.SharedEntry {
+// Find returns the entry of a folder share. It returns the zero value for an album, or if this box has
+// no replica of the owner's space.
+func (f *ShareFinder) Find(s Summary) catalog.SharedEntry { return f.findShare(s.share) }
+
+func (f *ShareFinder) findShare(share *circlestate.Share) catalog.SharedEntry {
 	if share == nil {
 		return catalog.SharedEntry{}
 	}
@@ -47,20 +50,45 @@ func (f *ShareFinder) Find(share *circlestate.Share) catalog.SharedEntry {
 	return locations.Of(share.Folder)
 }
 
+// outliner is implemented by the [space.Replica] of a space.
+type outliner interface {
+	LocalDigester
+	Outline(top catalog.NodeID, digest catalog.Digest) (catalog.Outline, bool)
+}
+
+// Outline returns the outline of an album or a folder share, or false if this box cannot tell it cheaply.
+func (f *ShareFinder) Outline(s Summary) (catalog.Outline, bool) {
+	replica, ok := f.albums.fullViewConfig(circlestate.Space{ID: s.Identity().Shard}, "").Replica.(outliner)
+	if !ok {
+		return catalog.Outline{}, false
+	}
+	if !s.IsShare() {
+		return replica.Outline(catalog.RootNodeID, replica.LocalRootDigest())
+	}
+	entry := f.Find(s)
+	return replica.Outline(entry.Node, entry.Digest)
+}
+
+// MayHaveHearts reports whether anybody may have given a heart in the album that has an outline.
+func MayHaveHearts(o catalog.Outline) bool { return slices.Contains(o.HiddenDirs, reactionsDir) }
+
 // nameProber is implemented by the [space.Replica] of a space.
 type nameProber interface {
 	LacksName(folder catalog.NodeID, query collation.Query) bool
 }
 
-// MayMatch reports whether a search in a share may find something. It returns true if share is nil, or
+// MayMatch reports whether a search in a share may find something. It returns true for an album, or
 // if this box cannot tell.
-func (f *ShareFinder) MayMatch(share *circlestate.Share, query collation.Query) bool {
-	entry := f.Find(share)
+func (f *ShareFinder) MayMatch(s Summary, query collation.Query) bool {
+	share, entry := s.share, f.Find(s)
 	if entry.Path == "" {
 		return true
 	}
 	if share.IsFile() {
 		return query.Matches(path.Base(entry.Path))
+	}
+	if outline, _ := f.Outline(s); outline.Names != nil {
+		return slices.ContainsFunc(outline.Names, query.Matches)
 	}
 	replica, ok := f.albums.fullViewConfig(circlestate.Space{ID: share.Space}, "").Replica.(nameProber)
 	return !ok || !replica.LacksName(entry.Node, query)
@@ -101,9 +129,9 @@ func (albums Albums) LocalEventDigests(ids []ident.ShardID) []catalog.Digest {
 	})
 	shares := albums.NewShareFinder()
 	for i, inputs := range all {
-		files := shares.Find(inputs.share).Digest
+		files := shares.findShare(inputs.share).Digest
 		if inputs.share == nil {
-			files = albums.localRootDigest(ids[i])
+			files = albums.LocalRootDigest(ids[i])
 		}
 		if files != (catalog.Digest{}) {
 			digests[i] = inputs.readers.extend(files)
@@ -112,7 +140,8 @@ func (albums Albums) LocalEventDigests(ids []ident.ShardID) []catalog.Digest {
 	return digests
 }
 
-func (albums Albums) localRootDigest(id ident.ShardID) catalog.Digest {
+// LocalRootDigest returns the digest of an album's root folder, or zero if this box has no replica.
+func (albums Albums) LocalRootDigest(id ident.ShardID) catalog.Digest {
 	replica, ok := albums.fullViewConfig(circlestate.Space{ID: id}, "").Replica.(LocalDigester)
 	if !ok {
 		return catalog.Digest{}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"redhen/appliance/files/space"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -19,7 +20,20 @@ type Summary struct {
 	IsSharedFolder, IsSharedFile bool
 	// IsSuspended marks a folder or file in the trash that the user has shared.
 	IsSuspended bool
+
+	share *circlestate.Share // nil for an album; all requests may share it
 }
+
+// Identity returns the [space.FS.Identity] of the views of the album or share.
+func (s Summary) Identity() space.Identity {
+	if s.share != nil {
+		return space.Identity{Shard: s.share.Space, Root: s.share.Folder}
+	}
+	return space.Identity{Shard: s.ID}
+}
+
+// IsShare reports whether this is a folder or file of a personal space that is shared in place.
+func (s Summary) IsShare() bool { return s.share != nil }
 
 // Summary returns the summary of an album.
 func (a *Album) Summary() Summary {
@@ -31,6 +45,7 @@ func (a *Album) Summary() Summary {
 		IsSharedFolder: a.IsSharedFolder,
 		IsSharedFile:   a.IsSharedFile(),
 		IsSuspended:    !a.DeletedAt.IsZero(),
+		share:          a.Share,
 	}
 }
 
@@ -52,6 +67,17 @@ func (albums Albums) ListSummaries(user ident.AccountID) (list []Summary, err er
 		return nil
 	})
 	return list, err
+}
+
+// Select returns those albums of [Albums.ListForUser] whose summaries keep accepts. Its cost depends on
+// the number of those. keep may read the circle state.
+func (albums Albums) Select(user ident.AccountID, keep func(Summary) bool) ([]Album, error) {
+	list, err := albums.ListSummaries(user)
+	if err != nil {
+		return nil, err
+	}
+	isOwnShare := func(s Summary) bool { return s.IsShare() && s.OwnerID == user }
+	return albums.Expand(user, slices.DeleteFunc(list, func(s Summary) bool { return isOwnShare(s) || !keep(s) }))
 }
 
 // Expand returns the albums of some summaries, in the same order. It omits those that the user has

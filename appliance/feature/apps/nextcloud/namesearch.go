@@ -23,10 +23,10 @@ const maxNameSearchResults = 100
 // searchByName serves the search field of the phone apps by searching for file names.
 func (q *request) searchByName() (any, error) {
 	term := q.r.URL.Query().Get("term")
-	found, err := q.queryMounts(true, func(ctx context.Context, m mounts.Mount) ([]space.Info, error) {
+	found, err := q.queryMounts(func(ctx context.Context, m mounts.Mount) ([]space.Info, error) {
 		found, _, err := m.Files.Search(ctx, term, maxNameSearchResults)
 		return slices.DeleteFunc(found, func(i space.Info) bool { return visibility.IsConcealed(i.Props) }), err
-	})
+	}, func([]space.Info) mounts.SearchBounds { return mounts.SearchBounds{} })
 	entries := []any{}
 	for _, info := range found[:min(len(found), maxNameSearchResults)] {
 		dir, _ := space.Split(info.TreePath())

@@ -70,7 +70,11 @@ func (q *request) runSearch(s *search.Query, root, dir string) error {
 		return err
 	}
 	query := func(ctx context.Context, m mounts.Mount) ([]space.Info, error) { return s.SearchMount(ctx, m, dir) }
-	found, err := q.queryMounts(q.shouldListAlbums(dir) && !s.Shallow, query)
+	var boundsAfter func([]space.Info) mounts.SearchBounds
+	if q.shouldListAlbums(dir) && !s.Shallow {
+		boundsAfter = s.BoundsAfter
+	}
+	found, err := q.queryMounts(query, boundsAfter)
 	if err != nil {
 		return err
 	}
@@ -83,15 +87,17 @@ func (q *request) runSearch(s *search.Query, root, dir string) error {
 // albumSearchTimeout limits how long a search waits for albums.
 const albumSearchTimeout = 5 * time.Second
 
-// queryMounts runs query on the space that the request targets and, if includeAlbums is set, on
-// every album of the user. It returns the combined results, without those of albums that fail or
-// time out.
-func (q *request) queryMounts(includeAlbums bool, query func(context.Context, mounts.Mount) ([]space.Info, error)) ([]mounts.Entry, error) {
+// queryMounts runs query on the space that the request targets and, unless boundsAfter is nil, on the
+// albums of the user. boundsAfter gets the first results, and says which further ones matter. queryMounts
+// returns the combined results, without those of albums that fail or time out.
+func (q *request) queryMounts(query func(context.Context, mounts.Mount) ([]space.Info, error),
+	boundsAfter func([]space.Info) mounts.SearchBounds,
+) ([]mounts.Entry, error) {
 	all := []mounts.Mount{q.targetMount}
 	found, err := query(q.r.Context(), q.targetMount)
-	if err == nil && includeAlbums {
+	if err == nil && boundsAfter != nil {
 		var albums []mounts.Mount
-		albums, err = q.mountTree.NamedAlbums(q.r.Context())
+		albums, err = q.mountTree.AlbumsToSearch(q.r.Context(), boundsAfter(found))
 		all = append(all, albums...)
 	}
 	if err != nil {

@@ -83,7 +83,7 @@ func (p pathRequest) redirectToListing(dir, param, value string, n page.Flash) e
 // The argument copies is the number of houses that stored the change when it was acknowledged. The
 // message omits a number above one, because the page's live backup status soon shows a higher one.
 func (p pathRequest) describeBackup(copies int) string {
-	r, _ := p.cfg.Status.Report(p.R.Context()) // on error, the empty report has no spaces
+	r, _ := p.briefReport() // on error, the empty report has no spaces
 	switch s, ok := r.SpaceByName(p.storageSpaceName()); {
 	case s.AllEvicted:
 		return p.Translate("kept.for-now")

@@ -42,7 +42,11 @@ func (p *Pages) findCopyReaders(ctx context.Context, q *page.Request, albums []a
 	all := map[catalog.NodeID]audience.Readers{}
 	var group errgroup.Group
 	group.SetLimit(maxConcurrentAlbumLookups)
+	originals := album.NewOriginals(files)
 	for _, a := range albums {
+		if p.isKnownToLackCopies(a, q.UserSession.Account, originals) {
+			continue
+		}
 		group.Go(func() error {
 			if !slices.ContainsFunc(files, func(file space.Info) bool { return follows(a, file) }) {
 				return nil

@@ -56,7 +56,11 @@ func (p *Pages) AlbumsWithCopyOf(q *page.Request, files []space.Info) (links []A
 	hasCopy := make([]bool, len(albums))
 	var group errgroup.Group
 	group.SetLimit(maxConcurrentAlbumLookups)
+	originals := album.NewOriginals(files)
 	for i, a := range albums {
+		if p.isKnownToLackCopies(a, q.UserSession.Account, originals) {
+			continue
+		}
 		group.Go(func() error {
 			index, _ := p.copyIndexes.GetOrLoad(ctx, p.cfg.Albums.FS(a, q.UserSession.Account), p.loadCopyIndex) // empty after an error
 			hasCopy[i] = slices.ContainsFunc(files, func(file space.Info) bool { return index.PathOfCopy(file) != "" })
@@ -70,4 +74,15 @@ func (p *Pages) AlbumsWithCopyOf(q *page.Request, files []space.Info) (links []A
 		}
 	}
 	return links
+}
+
+// isKnownToLackCopies reports whether the last index of an album is current and has none of the originals.
+// It spares opening the album.
+func (p *Pages) isKnownToLackCopies(a album.Album, user ident.AccountID, originals album.Originals) bool {
+	stored, _ := p.lastCopyIndexes.Load(copyIndexKey{user, a.ID})
+	last, ok := stored.(versionedCopyIndex)
+	if !ok || last.digest == (catalog.Digest{}) || last.index.HasCopyOfAny(originals) {
+		return false
+	}
+	return last.digest == p.cfg.Albums.LocalRootDigest(a.ID)
 }

@@ -62,6 +62,11 @@ func TestDerivedViews_EqualTheirRebuildsAfterRandomChanges(t *testing.T) {
 				}
 			}
 			by := allSortOrders()[r.Rand.IntN(3)]
+			if step%10 == 3 { // the first reads see a write that is then rejected
+				pages.fileTables = newFileTables()
+				r.DuringRejectedWrite(func() { testkit.Must(t, pages.fileTables.read(ctx, whole, func(*tableFolder) {})) })
+				r.DuringRejectedWrite(func() { folders[by] = testkit.Value(sortedFolder{}.update(ctx, fs, "/", by, func([]space.Info) {})) })
+			}
 			folders[by] = testkit.Value(folders[by].update(ctx, fs, "/", by, fillSizes))
 			rebuilt := testkit.Value(sortedFolder{}.update(ctx, fs, "/", by, fillSizes))
 			if !slices.EqualFunc(folders[by].entries, rebuilt.entries, func(a, b *space.Info) bool { return reflect.DeepEqual(a, b) }) {
@@ -72,5 +77,24 @@ func TestDerivedViews_EqualTheirRebuildsAfterRandomChanges(t *testing.T) {
 			wantEqual("Storage", testkit.Value(pages.scanStorage(ctx, whole)), testkit.Value(newPages().scanStorage(ctx, whole)))
 			wantEqual("Recent", sortedPaths(testkit.Value(pages.loadOwnRecent(ctx, fs))), sortedPaths(testkit.Value(loadRecent(ctx, fs))))
 		}
+	}
+}
+
+func TestFileGroup_RanksLikeASort(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 1))
+	group := fileGroup{ranking: ranking{limit: 5}}
+	var all []rankedFile
+	for _, path := range []string{"/b", "/c", "/a"} {
+		dir := &tableFolder{path: path}
+		for name := 'A'; name <= 'z'; name++ {
+			file := &tableFile{name: string(name), size: rng.Int64N(4)}
+			group.add(dir, file)
+			all = append(all, rankedFile{value: file.size, dir: path, name: file.name})
+		}
+	}
+	group.finish()
+	slices.SortFunc(all, func(a, b rankedFile) int { return a.compare(b.value, b.dir, b.name) })
+	if group.count != len(all) || !slices.Equal(group.top, all[:5]) {
+		t.Errorf("the largest of %d files are %v, want %v of %d", group.count, group.top, all[:5], len(all))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
 	"redhen/provision/text/collation"
@@ -160,7 +161,7 @@ func (b folderBrowser) listFolders(dest pathRequest) (rows []entryRow, _ error) 
 	if !dest.isPersonalSpace() || dest.path != "/" {
 		return rows, nil
 	}
-	shared, err := dest.listSharedFolders()
+	shared, err := dest.listSharedFolders(func(album.Summary) bool { return true })
 	for _, a := range shared {
 		if a.UserPermission >= circlestate.PermissionAdd && !a.IsSharedFile() {
 			rows = append(rows, entryRow{DisplayName: a.Title, PageURL: b.url(a.SpaceName, "/"), Subtitle: dest.DescribeAlbumSharing(dest.Request, a)})

@@ -87,7 +87,7 @@ func (c fileTables) read(ctx context.Context, fs *space.FS, fn func(root *tableF
 func (f *tableFolder) update(ctx context.Context, fs *space.FS, dir space.Info) error {
 	f.path, f.isRecent = dir.Path, dir.Path == "/" || mayBeRecent(dir)
 	since, cursor := f.cursor, fs.CursorAt(dir)
-	if since == cursor && since != (space.Cursor{}) {
+	if since == cursor && since != (space.Cursor{}) && !fs.HasUndoneChanges(dir) {
 		return nil
 	}
 	f.cursor = space.Cursor{}
@@ -122,17 +122,13 @@ func (f *tableFolder) readEntries(ctx context.Context, fs *space.FS, dir space.I
 		}
 	}
 	if changes, ok := fs.ReadChanges(ctx, dir, since); ok {
-		var removed []*tableFile
 		for name := range changes.Names {
 			delete(f.subfolders, name)
-			if i, ok := f.find(name); ok {
-				removed = append(removed, f.files[i])
-			}
 		}
 		for _, info := range changes.Entries {
 			add(info)
 		}
-		f.files = sortedslice.Replace(f.files, removed, pointersTo(added), compareTableFiles)
+		f.replaceFiles(changes.Names, pointersTo(added))
 		return subdirs, nil
 	}
 	f.files, f.subfolders = nil, map[string]*tableFolder{}
@@ -145,6 +141,32 @@ func (f *tableFolder) readEntries(ctx context.Context, fs *space.FS, dir space.I
 	f.files = pointersTo(slices.Clone(added)) // without the spare capacity
 	slices.SortFunc(f.files, compareTableFiles)
 	return subdirs, nil
+}
+
+// maxChangesInPlace is the number of changed names up to which moving the files of a folder for each name
+// is cheaper than copying them once.
+const maxChangesInPlace = 8
+
+// replaceFiles drops the files that have one of the names, and adds others.
+func (f *tableFolder) replaceFiles(names map[string]bool, added []*tableFile) {
+	var removed []*tableFile
+	for name := range names {
+		if i, ok := f.find(name); ok {
+			removed = append(removed, f.files[i])
+		}
+	}
+	if len(names) > maxChangesInPlace {
+		f.files = sortedslice.Replace(f.files, removed, added, compareTableFiles)
+		return
+	}
+	for _, file := range removed {
+		i, _ := f.find(file.name)
+		f.files = slices.Delete(f.files, i, i+1)
+	}
+	for _, file := range added {
+		i, _ := f.find(file.name)
+		f.files = slices.Insert(f.files, i, file)
+	}
 }
 
 func compareTableFiles(a, b *tableFile) int { return strings.Compare(a.name, b.name) }
@@ -213,15 +235,17 @@ type ranking struct {
 	isTrimmed    bool         // top begins with limit files in order
 }
 
-func (r *ranking) add(value int64, dir *tableFolder, file *tableFile) {
+// add counts a file, and reports whether it may be among the highest.
+func (r *ranking) add(value int64, dir *tableFolder, file *tableFile) bool {
 	r.count++
 	if r.isTrimmed && r.top[r.limit-1].compare(value, dir.path, file.name) < 0 {
-		return
+		return false
 	}
 	r.top = append(r.top, rankedFile{value, dir.path, file.name, file.node})
 	if len(r.top) >= 2*r.limit {
 		r.trim()
 	}
+	return true
 }
 
 func (r *ranking) trim() {

@@ -51,7 +51,7 @@ type AccountLister interface {
 // StatusReporter reports which houses store files, and which files were purged from the trash to
 // free space. monitor.Monitor implements it.
 type StatusReporter interface {
-	Report(ctx context.Context) (status.Report, error)
+	BriefReport(ctx context.Context, spaces ...string) (status.Report, error)
 	EarlyPurgeEvents(owner ident.AccountID, in *i18n.Translator, limit int) ([]eventlog.Line, error)
 }
 

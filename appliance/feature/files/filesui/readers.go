@@ -41,10 +41,17 @@ type entryReaders struct {
 
 // loadReaders looks up who can read some entries of a view. The box must have albums.
 func (p *Pages) loadReaders(q *page.Request, view *space.FS, entries []space.Info) entryReaders {
-	r := entryReaders{text: audiencetext.New(q, *p.cfg.Albums)}
+	return p.loadReadersWith(q, p.cfg.Albums.Audience(), audiencetext.New(q, *p.cfg.Albums), view, entries)
+}
+
+// loadReadersWith is like loadReaders for a caller that shares its first arguments among many views.
+func (p *Pages) loadReadersWith(q *page.Request, service audience.Service, text audiencetext.Describer,
+	view *space.FS, entries []space.Info,
+) entryReaders {
+	r := entryReaders{text: text}
 	ctx, cancel := context.WithTimeout(q.R.Context(), grantsTimeout)
 	defer cancel()
-	grants, err := p.cfg.Albums.Audience().LoadFor(ctx, view, entries...)
+	grants, err := service.LoadFor(ctx, view, entries...)
 	if err != nil {
 		return r
 	}
@@ -237,9 +244,10 @@ func (p pathRequest) newRowLabeller(found listing, first, count int, isFolder bo
 	}
 	l := &rowLabeller{request: p, isFolder: isFolder, byView: map[*pathRequest]entryReaders{nil: p.loadFolderReaders(entries[nil])}}
 	l.readPartnerFolders(entries[nil])
+	service := p.cfg.Albums.Audience().ForOneRequest()
 	for in := range entries {
 		if in != nil {
-			l.byView[in] = p.loadReaders(p.Request, in.fs, entries[in])
+			l.byView[in] = p.loadReadersWith(p.Request, service, l.byView[nil].text, in.fs, entries[in])
 		}
 	}
 	return l

@@ -33,7 +33,7 @@ type houseCopyRow struct {
 // the space is then in those houses too.
 func (p pathRequest) buildReplicationBody() (b replicationBody) {
 	b.LiveUpdateURL = p.urlFor("/live/where", p.path)
-	r, err := p.cfg.Status.Report(p.R.Context())
+	r, err := p.briefReport()
 	if err != nil {
 		if p.R.Context().Err() == nil {
 			p.Logger.Warn("cannot build status report", "err", err)
@@ -85,6 +85,11 @@ func (p pathRequest) buildReplicationBody() (b replicationBody) {
 		}
 	}
 	return b
+}
+
+// briefReport returns a status report that covers the user's own space and the requested one.
+func (p pathRequest) briefReport() (status.Report, error) {
+	return p.cfg.Status.BriefReport(p.R.Context(), p.UserSession.LoginName, p.storageSpaceName())
 }
 
 // isLost reports whether the content of the requested file is lost.

@@ -51,13 +51,13 @@ func (p pathRequest) search(query string, by sortOrder) (found listing, err erro
 }
 
 // mayContain returns a filter that skips the shares whose names are known not to match a query.
-func (p pathRequest) mayContain(query string) func(album.Album) bool {
+func (p pathRequest) mayContain(query string) func(album.Summary) bool {
 	if p.cfg.Albums == nil {
 		return nil // there are no shared folders to filter
 	}
 	wanted := collation.ParseQuery(query)
 	finder := p.cfg.Albums.NewShareFinder()
-	return func(a album.Album) bool { return finder.MayMatch(a.Share, wanted) }
+	return func(s album.Summary) bool { return finder.MayMatch(s, wanted) }
 }
 
 func withoutHiddenPhotos(entries []space.Info) []space.Info {
@@ -75,10 +75,9 @@ func searchFor(text string) folderQuery {
 
 // addFromSharedFolders adds the matches in those of the user's shared folders that isWanted selects
 // to found, and a warning about the folders that could not be searched.
-func (p pathRequest) addFromSharedFolders(found *listing, isWanted func(album.Album) bool, query folderQuery) {
+func (p pathRequest) addFromSharedFolders(found *listing, isWanted func(album.Summary) bool, query folderQuery) {
 	found.sharedFolderByEntry = make([]*pathRequest, len(found.entries))
-	folders, err := p.listSharedFolders()
-	folders = slices.DeleteFunc(folders, func(a album.Album) bool { return !isWanted(a) })
+	folders, err := p.listSharedFolders(isWanted)
 	if err != nil {
 		found.warning = p.Translate("files.unsearched.all")
 		return

@@ -12,11 +12,11 @@ import (
 const SharedFoldersPath = "/shared/folders"
 
 // listSharedFolders returns the shared folders of which the current user is the owner or a member.
-func (r *pageRequest) listSharedFolders() ([]album.Album, error) {
+func (r *pageRequest) listSharedFolders(isWanted func(album.Summary) bool) ([]album.Album, error) {
 	if r.cfg.Albums == nil {
 		return nil, nil
 	}
-	return r.cfg.Albums.ListSharedFolders(r.UserSession.Account)
+	return r.cfg.Albums.Select(r.UserSession.Account, func(s album.Summary) bool { return s.IsSharedFolder && isWanted(s) })
 }
 
 // addSharedFolderRows adds the user's shared folders to the folders at the start of body.Entries,
@@ -24,11 +24,9 @@ func (r *pageRequest) listSharedFolders() ([]album.Album, error) {
 // only the circle state, so it does not wait for a shared folder that is offline. It adds at most one
 // page of rows.
 func (p pathRequest) addSharedFolderRows(body *listingBody) {
-	folders, _ := p.listSharedFolders() // the user's own files are listed even if the circle state is unreadable
-	if body.SearchQuery != "" {
-		wanted := collation.ParseQuery(body.SearchQuery)
-		folders = slices.DeleteFunc(folders, func(a album.Album) bool { return !wanted.Matches(a.Title) })
-	}
+	wanted := collation.ParseQuery(body.SearchQuery)
+	isWanted := func(s album.Summary) bool { return body.SearchQuery == "" || wanted.Matches(s.Title) }
+	folders, _ := p.listSharedFolders(isWanted) // the user's own files are listed even if the circle state is unreadable
 	if len(folders) == 0 {
 		return
 	}

@@ -102,7 +102,7 @@ func (r *pageRequest) handleStoragePage() error {
 	if err != nil {
 		return err
 	}
-	report, err := r.cfg.Status.Report(ctx)
+	report, err := r.cfg.Status.BriefReport(ctx, r.UserSession.LoginName)
 	if err != nil {
 		return err
 	}

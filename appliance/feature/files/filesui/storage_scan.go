@@ -32,11 +32,27 @@ func newStorageScan() storageScan {
 type fileGroup struct {
 	ranking
 	bytes int64
+	// The ranking has no room for the further files of rejectedIn that have up to rejectedSize bytes.
+	rejectedIn   *tableFolder
+	rejectedSize int64
 }
 
+// add must get the files of a folder in the order of their names.
 func (g *fileGroup) add(dir *tableFolder, file *tableFile) {
 	g.bytes += file.size
-	g.ranking.add(file.size, dir, file)
+	if dir == g.rejectedIn && file.size <= g.rejectedSize {
+		g.count++
+	} else if !g.ranking.add(file.size, dir, file) {
+		g.rejectedIn = dir
+		g.rejectedSize = file.size
+	}
+}
+
+// finish trims the ranking, and lets go of the file table.
+func (g *fileGroup) finish() {
+	g.trim()
+	g.rejectedIn = nil
+	g.rejectedSize = 0
 }
 
 // largestNodes returns the largest files, beginning with the largest.
@@ -110,9 +126,9 @@ func (p *Pages) scanStorage(ctx context.Context, fs *space.FS) (storageScan, err
 			return true
 		})
 	})
-	scan.all.trim()
-	scan.videos.trim()
-	scan.screenshots.trim()
+	scan.all.finish()
+	scan.videos.finish()
+	scan.screenshots.finish()
 	return scan, err
 }
 

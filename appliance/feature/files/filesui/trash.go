@@ -131,7 +131,7 @@ func (r *pageRequest) handleTrashPage() error {
 
 // hasBackups reports whether the circle sends encrypted backups, which outlast a permanent deletion.
 func (r *pageRequest) hasBackups() bool {
-	report, _ := r.cfg.Status.Report(r.R.Context()) // on error, the empty report has no backups
+	report, _ := r.cfg.Status.BriefReport(r.R.Context(), r.UserSession.LoginName) // on error, the empty report has no backups
 	return len(report.Backups) > 0
 }
 

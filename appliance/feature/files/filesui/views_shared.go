@@ -2,6 +2,7 @@ package filesui
 
 import (
 	"context"
+	"math"
 	"slices"
 	"sync"
 
@@ -9,6 +10,8 @@ import (
 
 	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/files/space"
+	"redhen/appliance/media/photometa"
+	"redhen/provision/ident"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 )
@@ -52,7 +55,7 @@ func (p pathRequest) setStar(on bool) error {
 
 // addSharedStarred adds the entries of shared folders that the user has starred.
 func (p pathRequest) addSharedStarred(found *listing) {
-	hasStars := func(a album.Album) bool { return len(p.sharedStars()[a.ID]) > 0 }
+	hasStars := func(s album.Summary) bool { return len(p.sharedStars()[s.ID]) > 0 }
 	p.addFromSharedFolders(found, hasStars, func(ctx context.Context, in *pathRequest) ([]space.Info, bool, error) {
 		entries, err := album.ListStarred(ctx, in.fs, *in.album, p.sharedStars())
 		for i, entry := range entries {
@@ -72,11 +75,11 @@ func (p pathRequest) addSharedRecent(found *listing) {
 		return
 	}
 	found.entries = slices.Clone(found.entries) // they belong to the cache
-	finder := p.cfg.Albums.NewShareFinder()
-	p.addFromSharedFolders(found, func(album.Album) bool { return true }, func(ctx context.Context, in *pathRequest) ([]space.Info, bool, error) {
-		// The cache expires with any change to the owner's space, but most of those leave a share as it was.
-		digest := finder.Find(in.album.Share).Digest
-		if last, ok := p.recentCache.Peek(ctx, in.fs); ok && digest != (catalog.Digest{}) && digest == last.rootDigest {
+	unchanged := p.peekUnchangedShares()
+	outranked := findOutranked(found, unchanged)
+	isWanted := func(s album.Summary) bool { return !outranked[s.ID] }
+	p.addFromSharedFolders(found, isWanted, func(ctx context.Context, in *pathRequest) ([]space.Info, bool, error) {
+		if last, ok := unchanged[in.album.ID]; ok {
 			return slices.Clone(last.entries), last.mayHaveMore, nil
 		}
 		newest, err := p.recentCache.GetOrLoad(ctx, in.fs, loadRecent)
@@ -87,6 +90,62 @@ func (p pathRequest) addSharedRecent(found *listing) {
 		return entries, newest.mayHaveMore, err
 	})
 	keepNewest(found)
+}
+
+// peekUnchangedShares returns the cached recent files of those shares of the user that have not changed
+// since. The cache expires with any change to the owner's space, but most of those leave a share as it was.
+func (p pathRequest) peekUnchangedShares() map[ident.ShardID]listing {
+	user := p.UserSession.Account
+	finder := p.cfg.Albums.NewShareFinder()
+	summaries, _ := p.cfg.Albums.ListSummaries(user) // the caller reports the error when it lists the shares
+	unchanged := map[ident.ShardID]listing{}
+	for _, s := range summaries {
+		if !s.IsSharedFolder || s.OwnerID == user {
+			continue
+		}
+		digest := finder.Find(s).Digest
+		if last, ok := p.recentCache.Peek(p.R.Context(), user, s.Identity()); ok && digest != (catalog.Digest{}) && digest == last.rootDigest {
+			unchanged[s.ID] = last
+		}
+	}
+	return unchanged
+}
+
+// findOutranked returns the shares whose recent files are all too old for the list, given the user's own
+// recent files and those of the shares. It sets own.mayHaveMore if that leaves out a file.
+func findOutranked(own *listing, shares map[ident.ShardID]listing) map[ident.ShardID]bool {
+	times := map[bool][]int64{} // by whether the file is a photo
+	add := func(l listing) {
+		for i := range l.entries {
+			isPhoto := photometa.IsPhotoOrVideo(l.entries[i].Name)
+			times[isPhoto] = append(times[isPhoto], l.entries[i].ModTime.UnixMilli())
+		}
+	}
+	add(*own)
+	for _, l := range shares {
+		add(l)
+	}
+	oldestListed := map[bool]int64{false: nthNewest(times[false], maxRecentDocuments), true: nthNewest(times[true], maxRecentPhotos)}
+	mayBeListed := func(file space.Info) bool {
+		return file.ModTime.UnixMilli() >= oldestListed[photometa.IsPhotoOrVideo(file.Name)]
+	}
+	outranked := map[ident.ShardID]bool{}
+	for id, l := range shares {
+		if !slices.ContainsFunc(l.entries, mayBeListed) {
+			outranked[id] = true
+			own.mayHaveMore = own.mayHaveMore || len(l.entries) > 0
+		}
+	}
+	return outranked
+}
+
+// nthNewest sorts times, and returns the nth largest. It returns the lowest time if there are too few.
+func nthNewest(times []int64, n int) int64 {
+	if len(times) < n {
+		return math.MinInt64
+	}
+	slices.Sort(times)
+	return times[len(times)-n]
 }
 
 // stillPresent returns the entries of a cached result of loadRecent that fs still shows. The cache may

@@ -47,8 +47,14 @@ func feedOf(t *testing.T, mark ReadMark, events ...album.Event) Feed {
 		t.Fatal(err)
 	}
 	b := feedBuilder{user: "ada", displayNames: map[ident.AccountID]string{"ada": "Ada", "ben": "Ben"}, readMark: &mark, now: noon.Add(6 * time.Hour)}
-	b.addAlbum(album.Album{ID: 7, SpaceName: "s", Title: "Summer", OwnerID: "ada"}, a)
-	return b.build()
+	b.limit = MaxFeedEntries
+	summer := album.Album{ID: 7, SpaceName: "s", Title: "Summer", OwnerID: "ada"}
+	b.addAlbum(summer.Summary(), a)
+	b.trim()
+	for i := range b.feed.Entries {
+		b.feed.Entries[i].Album = summer
+	}
+	return b.feed
 }
 
 func TestFeed_GroupsAndLinksEvents(t *testing.T) {

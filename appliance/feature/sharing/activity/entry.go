@@ -29,6 +29,8 @@ type Entry struct {
 	Time     time.Time
 	IsUnread bool
 
+	// albumID is set if Album is an album or a folder share.
+	albumID ident.ShardID
 	// guestFolder is set for uploads to a file request. Album then describes the request.
 	guestFolder string
 	// loss is set for [album.EventLoseAccess]. Album then has only a title.

@@ -18,6 +18,8 @@ const maxEventTimeInFuture = 24 * time.Hour
 type Feed struct {
 	// Entries holds at most MaxFeedEntries entries: the unread ones, then the others, each newest first.
 	Entries []Entry
+	// UnreadCount is the number of unread entries in the whole feed.
+	UnreadCount int
 	// IsIncomplete is true if an album, or the [ReadMark] that records what the user has seen,
 	// could not be read in time. If the ReadMark is missing, all entries are shown as read.
 	IsIncomplete bool
@@ -31,6 +33,11 @@ func (f Feed) Unread() []Entry {
 // Feed returns the current activity of a user. It waits for the albums until ctx is done, and then
 // uses what it knows. The only errors are those of reading the circle state.
 func (s *Service) Feed(ctx context.Context, user ident.AccountID) (Feed, error) {
+	return s.NewestOfFeed(ctx, user, MaxFeedEntries)
+}
+
+// NewestOfFeed is like [Service.Feed], but returns at most limit unread entries and limit others.
+func (s *Service) NewestOfFeed(ctx context.Context, user ident.AccountID, limit int) (Feed, error) {
 	src, err := s.sourcesOf(user)
 	if err != nil {
 		return Feed{}, err
@@ -57,19 +64,42 @@ func (s *Service) Feed(ctx context.Context, user ident.AccountID) (Feed, error) 
 	if err != nil {
 		return Feed{}, err
 	}
-	b := feedBuilder{user: user, displayNames: users.DisplayNames, readMark: src.readMark.peek(), now: s.cfg.Now()}
-	albums, err := s.cfg.Albums.Expand(user, src.albums)
-	if err != nil {
-		return Feed{}, err
-	}
-	for _, a := range albums {
+	b := feedBuilder{user: user, displayNames: users.DisplayNames, readMark: src.readMark.peek(), now: s.cfg.Now(), limit: limit}
+	for _, a := range src.albums {
 		b.addAlbum(a, s.albumWatcher(a.ID).peek())
 	}
 	for _, e := range append(src.shareEntries(), s.newReaderEntries(user, src)...) {
 		e.ActorName = cmp.Or(e.ActorName, users.DisplayNames[e.actor])
 		b.addEntry(e)
 	}
-	return b.build(), nil
+	b.trim()
+	return s.withAlbums(user, b.feed)
+}
+
+// withAlbums fills in the albums of the entries, and drops the entries of those that the user has just
+// lost.
+func (s *Service) withAlbums(user ident.AccountID, feed Feed) (Feed, error) {
+	var wanted []album.Summary
+	for i := range feed.Entries {
+		if id := feed.Entries[i].albumID; id != 0 {
+			wanted = append(wanted, album.Summary{ID: id})
+		}
+	}
+	albums, err := s.cfg.Albums.Expand(user, wanted)
+	if err != nil {
+		return Feed{}, err
+	}
+	byID := make(map[ident.ShardID]*album.Album, len(albums))
+	for i := range albums {
+		byID[albums[i].ID] = &albums[i]
+	}
+	feed.Entries = slices.DeleteFunc(feed.Entries, func(e Entry) bool { return e.albumID != 0 && byID[e.albumID] == nil })
+	for i := range feed.Entries {
+		if e := &feed.Entries[i]; e.albumID != 0 {
+			e.Album = *byID[e.albumID]
+		}
+	}
+	return feed, nil
 }
 
 // HasUnread reports whether the user has an unread entry, as far as this box already knows. It
@@ -83,9 +113,10 @@ func (s *Service) HasUnread(user ident.AccountID) (found bool) {
 	entries := append(src.shareEntries(), s.newReaderEntries(user, src)...)
 	found = mark != nil && slices.ContainsFunc(entries, func(e Entry) bool { return !mark.Covers(e) })
 	for _, a := range src.albums { // visit every album even after a match, because a remote album is polled only while its watcher is being used
-		forEachGroup(user, a, s.albumWatcher(a.ID).peek(), func(g Group) {
-			found = found || mark != nil && !mark.Covers(Entry{Group: g})
-		})
+		activity := s.albumWatcher(a.ID).peek()
+		if !found && mark != nil {
+			forEachGroup(user, a, activity, func(g Group) { found = found || !mark.covers(&g) })
+		}
 	}
 	return found
 }
@@ -172,17 +203,20 @@ type feedBuilder struct {
 	displayNames map[ident.AccountID]string
 	readMark     *ReadMark // nil if unknown
 	now          time.Time
-	feed         Feed
+	limit        int // of the unread entries, and of the others
+	// oldestKept holds the last unread entry and the last other one, once trim has dropped some of them.
+	oldestKept map[bool]*Entry
+	feed       Feed
 }
 
-func (b *feedBuilder) addAlbum(a album.Album, activity *albumActivity) {
+func (b *feedBuilder) addAlbum(a album.Summary, activity *albumActivity) {
 	b.feed.IsIncomplete = b.feed.IsIncomplete || activity == nil || b.readMark == nil
-	forEachGroup(b.user, a.Summary(), activity, func(g Group) {
-		e := Entry{Group: g, Album: a, ActorName: cmp.Or(g.guestName, b.displayNames[g.actor]), IsUploadViaReadersLink: g.guestName != "" && g.actor == b.user}
+	forEachGroup(b.user, a, activity, func(g Group) {
+		e := Entry{Group: g, albumID: a.ID, ActorName: cmp.Or(g.guestName, b.displayNames[g.actor]), IsUploadViaReadersLink: g.guestName != "" && g.actor == b.user}
 		b.addEntry(e)
 	})
-	if len(b.feed.Entries) > 2*MaxFeedEntries {
-		b.build() // trim the feed after each album, to limit memory use for a user with many albums
+	if len(b.feed.Entries) > 2*min(2*b.limit, MaxFeedEntries) {
+		b.trim() // trim the feed after each album, to limit memory use for a user with many albums
 	}
 }
 
@@ -191,21 +225,40 @@ func (b *feedBuilder) addEntry(e Entry) {
 	if wasClockSet(e.newestEventMillis) && e.newestEventMillis <= b.now.Add(maxEventTimeInFuture).UnixMilli() {
 		e.Time = time.UnixMilli(min(e.newestEventMillis, b.now.UnixMilli()))
 	}
-	e.IsUnread = b.readMark != nil && !b.readMark.Covers(e)
+	e.IsUnread = b.readMark != nil && !b.readMark.covers(&e.Group)
+	if e.IsUnread {
+		b.feed.UnreadCount = min(b.feed.UnreadCount+1, MaxFeedEntries)
+	}
+	if last := b.oldestKept[e.IsUnread]; last != nil && compareEntries(&e, last) > 0 {
+		return
+	}
 	b.feed.Entries = append(b.feed.Entries, e)
 }
 
-// build sorts the entries and drops those beyond MaxFeedEntries.
-func (b *feedBuilder) build() Feed {
-	slices.SortFunc(b.feed.Entries, func(x, y Entry) int {
-		switch {
-		case x.IsUnread == y.IsUnread:
-			return cmp.Or(y.Time.Compare(x.Time), cmp.Compare(y.newestEventMillis, x.newestEventMillis), cmp.Compare(y.Kind, x.Kind), cmp.Compare(x.key, y.key))
-		case x.IsUnread:
-			return -1
+// trim sorts the entries and drops those beyond the limits.
+func (b *feedBuilder) trim() {
+	slices.SortFunc(b.feed.Entries, func(x, y Entry) int { return compareEntries(&x, &y) })
+	counts, kept := map[bool]int{}, b.feed.Entries[:0]
+	b.oldestKept = map[bool]*Entry{}
+	for _, e := range b.feed.Entries {
+		counts[e.IsUnread]++
+		if counts[e.IsUnread] == b.limit {
+			b.oldestKept[e.IsUnread] = &Entry{Group: e.Group, Time: e.Time, IsUnread: e.IsUnread}
 		}
-		return 1
-	})
-	b.feed.Entries = b.feed.Entries[:min(len(b.feed.Entries), MaxFeedEntries)]
-	return b.feed
+		if counts[e.IsUnread] <= b.limit && len(kept) < MaxFeedEntries {
+			kept = append(kept, e)
+		}
+	}
+	b.feed.Entries = kept
+}
+
+// compareEntries puts the unread entries first, and then the newest.
+func compareEntries(x, y *Entry) int {
+	switch {
+	case x.IsUnread == y.IsUnread:
+		return cmp.Or(y.Time.Compare(x.Time), cmp.Compare(y.newestEventMillis, x.newestEventMillis), cmp.Compare(y.Kind, x.Kind), cmp.Compare(x.key, y.key))
+	case x.IsUnread:
+		return -1
+	}
+	return 1
 }

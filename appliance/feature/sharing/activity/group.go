@@ -8,6 +8,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -54,7 +55,8 @@ func newGroup(albumID ident.ShardID, e album.Event) Group {
 	if e.Kind == album.EventAddFile {
 		g.guestName = audience.CleanGuestName(string(e.FileProps[sharelink.GuestNameProp]))
 	}
-	id := fmt.Appendf(nil, "%d %d", uint64(albumID), e.Kind)
+	id := strconv.AppendUint(make([]byte, 0, 24), uint64(albumID), 10)
+	id = strconv.AppendInt(append(id, ' '), int64(e.Kind), 10)
 	if e.Kind != album.EventShare {
 		id = fmt.Appendf(id, " %s %d %s/%s", e.Actor, e.UnixMilli/(24*time.Hour).Milliseconds(), g.guestName, e.CommentID)
 	}

@@ -25,7 +25,9 @@ type ReadMark struct {
 type seenGroup struct{ eventCount, newestEventMillis int64 }
 
 // Covers reports whether the user has seen the entry with all its current events.
-func (m ReadMark) Covers(e Entry) bool {
+func (m ReadMark) Covers(e Entry) bool { return m.covers(&e.Group) }
+
+func (m ReadMark) covers(e *Group) bool {
 	if s, ok := m.seenGroups[e.key]; ok {
 		return int64(e.EventCount) <= s.eventCount && e.newestEventMillis <= s.newestEventMillis
 	}

@@ -1,6 +1,8 @@
 package albumsui
 
 import (
+	"slices"
+
 	"redhen/appliance/feature/albums/album"
 	"redhen/appliance/frontend/page"
 )
@@ -22,7 +24,7 @@ type Overview struct {
 // Overview returns some albums and shared folders of the current user.
 func (p *Pages) Overview(r *page.Request, maxAlbums, maxFolders int) (Overview, error) {
 	q := &pageRequest{p, r}
-	all, err := q.albums.ListPhotoAlbums(q.UserSession.Account)
+	shared, err := q.listSharedAlbums(maxAlbums)
 	if err != nil {
 		return Overview{}, err
 	}
@@ -38,12 +40,6 @@ func (p *Pages) Overview(r *page.Request, maxAlbums, maxFolders int) (Overview, 
 	if err != nil {
 		return Overview{}, err
 	}
-	var shared []album.Album
-	for _, a := range all {
-		if len(shared) < maxAlbums && (len(a.Members) > 1 || q.hasActiveLinks(a)) {
-			shared = append(shared, a)
-		}
-	}
 	deleted, err := q.albums.ListRestorable(q.UserSession.Account)
 	return Overview{
 		Albums:            q.buildTiles(shared),
@@ -55,6 +51,31 @@ func (p *Pages) Overview(r *page.Request, maxAlbums, maxFolders int) (Overview, 
 		HasAddedPhotos:    q.hasAddedPhotos(),
 		HasDeletedShares:  len(deletedShares) > 0,
 	}, err
+}
+
+// listSharedAlbums returns up to limit of the newest photo albums that are not private.
+func (pr *pageRequest) listSharedAlbums(limit int) (shared []album.Album, _ error) {
+	const albumsPerRead = 32
+	summaries, err := pr.albums.ListSummaries(pr.UserSession.Account)
+	if err != nil {
+		return nil, err
+	}
+	summaries = slices.DeleteFunc(summaries, func(s album.Summary) bool { return s.IsSharedFolder })
+	for part := range slices.Chunk(summaries, albumsPerRead) {
+		albums, err := pr.albums.Expand(pr.UserSession.Account, part)
+		if err != nil {
+			return nil, err
+		}
+		for _, a := range albums {
+			if len(shared) == limit {
+				return shared, nil
+			}
+			if len(a.Members) > 1 || pr.hasActiveLinks(a) {
+				shared = append(shared, a)
+			}
+		}
+	}
+	return shared, nil
 }
 
 func (pr *pageRequest) hasActiveLinks(a album.Album) bool {

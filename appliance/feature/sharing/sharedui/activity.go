@@ -51,15 +51,15 @@ func allEntries(entries []activity.Entry) []activity.Entry { return entries }
 
 // listActivityAndMarkRead returns the entries that selectEntries picks from the user's feed, and
 // marks them as read.
-func (p *Pages) listActivityAndMarkRead(q *page.Request, selectEntries func([]activity.Entry) []activity.Entry) (activityList, error) {
+func (p *Pages) listActivityAndMarkRead(q *page.Request, limit int, selectEntries func([]activity.Entry) []activity.Entry) (activityList, error) {
 	ctx, cancel := context.WithTimeout(q.R.Context(), activityWaitTimeout)
 	defer cancel()
-	feed, err := p.Activity.Feed(ctx, q.UserSession.Account)
+	feed, err := p.Activity.NewestOfFeed(ctx, q.UserSession.Account, limit)
 	if err != nil {
 		return activityList{}, err
 	}
 	shown := selectEntries(feed.Entries)
-	list := activityList{OmittedUnreadCount: len(feed.Unread()) - len(activity.Feed{Entries: shown}.Unread()), IsIncomplete: feed.IsIncomplete}
+	list := activityList{OmittedUnreadCount: feed.UnreadCount - len(activity.Feed{Entries: shown}.Unread()), IsIncomplete: feed.IsIncomplete}
 	for _, e := range shown {
 		list.Rows = append(list.Rows, newActivityRow(q, e))
 	}
@@ -105,7 +105,7 @@ type activityBody struct {
 }
 
 func (p *Pages) handleActivity(q *page.Request) error {
-	list, err := p.listActivityAndMarkRead(q, allEntries)
+	list, err := p.listActivityAndMarkRead(q, activity.MaxFeedEntries, allEntries)
 	if err != nil {
 		return err
 	}

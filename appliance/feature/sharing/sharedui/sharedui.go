@@ -100,7 +100,7 @@ func (p *Pages) handleOverview(q *page.Request) (err error) {
 			return err
 		}
 	}
-	if b.Activity, err = p.listActivityAndMarkRead(q, previewEntries); err != nil {
+	if b.Activity, err = p.listActivityAndMarkRead(q, maxOverviewActivityEntries, previewEntries); err != nil {
 		return err
 	}
 	return q.Render("shared", page.Page{Title: q.Translate("sharedtab.title"), ActiveTab: "shared", Body: b, IsWide: true, ExtraStylesheet: "shared.css"})

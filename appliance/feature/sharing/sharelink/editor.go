@@ -33,7 +33,7 @@ func isEditorsOwn(v circlestate.View, record circlestate.ShareLink, user ident.A
 // editorLinks returns the links that a user has created in the shares of others.
 func (m *Manager) editorLinks(v circlestate.View, user ident.AccountID) (list []Link) {
 	for _, share := range v.FolderShares(user) {
-		if !v.CanCreateLinks(share.ID, user) {
+		if !share.FolderShare.Member(user).CanCreateLinks || !v.CanCreateLinks(share.ID, user) { // the first test is much faster
 			continue
 		}
 		for _, record := range v.ShareLinks(share.FolderShare.Space) {

@@ -83,19 +83,19 @@ func (c *Cache[T]) GetOrLoad(ctx context.Context, fs *space.FS, load LoadFunc[T]
 	return k.value, ctx.Err()
 }
 
-// Peek returns the value that was last loaded for the space and user of fs, however old it is. The
-// caller must not modify the value.
-func (c *Cache[T]) Peek(ctx context.Context, fs *space.FS) (value T, ok bool) {
+// Peek returns the value that was last loaded for a user and a space, however old it is. The caller must
+// not modify the value, and must check that the user may still read the space.
+func (c *Cache[T]) Peek(ctx context.Context, user ident.AccountID, id space.Identity) (value T, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if entry := c.entries[keyOf(ctx, fs)]; entry != nil {
+	if entry := c.entries[keyOf(ctx, user, id)]; entry != nil {
 		return entry.value, entry.hasValue
 	}
 	return value, false
 }
 
-func keyOf(ctx context.Context, fs *space.FS) cacheKey {
-	return cacheKey{fs.Account(), fs.Identity().Shard, fs.Identity().Root, i18n.FromContext(ctx)}
+func keyOf(ctx context.Context, user ident.AccountID, id space.Identity) cacheKey {
+	return cacheKey{user, id.Shard, id.Root, i18n.FromContext(ctx)}
 }
 
 // InvalidateUser drops all entries of a user. Call it after the user has made a change that they
@@ -111,7 +111,7 @@ func (c *Cache[T]) InvalidateUser(user ident.AccountID) {
 func (c *Cache[T]) refreshIfDue(ctx context.Context, fs *space.FS, load LoadFunc[T]) (*cacheEntry[T], <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	key := keyOf(ctx, fs)
+	key := keyOf(ctx, fs.Account(), fs.Identity())
 	k, ok := c.entries[key]
 	if !ok {
 		k = &cacheEntry[T]{}

@@ -3,6 +3,8 @@ package backend
 import (
 	"context"
 	"fmt"
+	"slices"
+	"sync"
 
 	"redhen/appliance/account"
 	"redhen/appliance/feature/albums/album"
@@ -10,6 +12,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
 	"redhen/raftnode"
+	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -23,11 +26,11 @@ type userAlbums struct {
 
 var _ mounts.AlbumSource = userAlbums{}
 
-// Mounts returns all albums and shared folders of the user. It reads only the circle state and does
-// not query their spaces. A folder share has its own ID, but the read tokens of its owner's space.
-func (u userAlbums) Mounts() (list []mounts.Mount, _ error) {
+// Mounts returns the albums and shared folders of the user. Without bounds, it reads only the circle
+// state. A folder share has its own ID, but the read tokens of its owner's space.
+func (u userAlbums) Mounts(ctx context.Context, bounds mounts.SearchBounds) (list []mounts.Mount, _ error) {
 	albums := u.albums
-	all, err := albums.ListForUser(u.user)
+	all, err := albums.Select(u.user, u.mayHaveResults(ctx, bounds))
 	if err != nil {
 		return nil, err
 	}
@@ -47,6 +50,35 @@ func (u userAlbums) Mounts() (list []mounts.Mount, _ error) {
 		return nil
 	})
 	return list, err
+}
+
+// mayHaveResults returns a function that reports whether an album may have an entry within bounds.
+func (u userAlbums) mayHaveResults(ctx context.Context, bounds mounts.SearchBounds) func(album.Summary) bool {
+	if bounds == (mounts.SearchBounds{}) {
+		return func(album.Summary) bool { return true }
+	}
+	finder := u.albums.NewShareFinder()
+	loadStars := sync.OnceValues(func() (album.Stars, error) { return u.albums.StarsOf(ctx, u.user) })
+	mayHaveFavourites := func(s album.Summary, o catalog.Outline) bool {
+		if slices.Contains(o.PropNames, space.FavouriteProp) {
+			return true
+		}
+		if !s.IsShare() {
+			return album.MayHaveHearts(o)
+		}
+		stars, err := loadStars()
+		return err != nil || len(stars[s.ID]) > 0
+	}
+	return func(s album.Summary) bool {
+		outline, isKnown := finder.Outline(s)
+		if !isKnown {
+			return true
+		}
+		if !space.MayBeModifiedSince(outline, bounds.ModifiedFrom) {
+			return false
+		}
+		return !bounds.OnlyFavourites || mayHaveFavourites(s, outline)
+	}
 }
 
 // Barrier waits until this box's circle state reflects all committed changes. On a partitioned box

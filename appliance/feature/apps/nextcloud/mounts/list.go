@@ -79,10 +79,11 @@ func (t *Tree) ListRoot(ctx context.Context, opts ListOptions, now time.Time) ([
 	for _, e := range list[1:] {
 		own = append(own, e.Info)
 	}
-	albums, err := t.assignAlbumNames(own)
+	albums, err := t.loadAlbums()
 	if err != nil {
 		return nil, err
 	}
+	albums = assignAlbumNames(albums, own)
 	folders := make([]Entry, len(albums))
 	ForEachAlbum(ctx, albumListTimeout, albums, func(ctx context.Context, i int) {
 		folders[i] = albums[i].albumFolderEntry(ctx, opts.WithChildren && opts.WithSizes, now)

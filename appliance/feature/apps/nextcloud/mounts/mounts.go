@@ -66,7 +66,14 @@ func (m Mount) candidateFolderNames() []string {
 // this box is with the circle's replicated state, which records which albums exist.
 type AlbumSource interface {
 	syncguard.ReadState
-	Mounts() ([]Mount, error)
+	// Mounts returns the albums. It may leave out those in which the search would find nothing.
+	Mounts(context.Context, SearchBounds) ([]Mount, error)
+}
+
+// SearchBounds says what all results of a search have in common. The zero value says nothing.
+type SearchBounds struct {
+	ModifiedFrom   int64 // in Unix milliseconds
+	OnlyFavourites bool
 }
 
 // Tree is the combined file tree of a user, for one request. It loads the list of albums once, when
@@ -74,8 +81,8 @@ type AlbumSource interface {
 type Tree struct {
 	PersonalMount Mount
 
-	albumListReadState syncguard.ReadState
-	loadAlbums         func() ([]Mount, error)
+	albums     AlbumSource // may be nil
+	loadAlbums func() ([]Mount, error)
 }
 
 // New returns the tree of a user's own space and albums. The albums may be nil.
@@ -83,14 +90,15 @@ func New(own Mount, albums AlbumSource) *Tree {
 	if albums == nil {
 		return &Tree{PersonalMount: own, loadAlbums: func() ([]Mount, error) { return nil, nil }}
 	}
-	return &Tree{PersonalMount: own, albumListReadState: albums, loadAlbums: sync.OnceValues(albums.Mounts)}
+	loadAll := func() ([]Mount, error) { return albums.Mounts(context.Background(), SearchBounds{}) }
+	return &Tree{PersonalMount: own, albums: albums, loadAlbums: sync.OnceValues(loadAll)}
 }
 
 // AttachAlbums tells v, which protects a sync client from stale listings, that the requested root
 // folder listing includes the albums, so that v checks them too.
 func (t *Tree) AttachAlbums(v *syncguard.Guard) {
-	if t.albumListReadState != nil {
-		v.IncludeAlbums(albumSetAdapter{t.albumListReadState, t})
+	if t.albums != nil {
+		v.IncludeAlbums(albumSetAdapter{t.albums, t})
 	}
 }
 
@@ -132,17 +140,15 @@ func (t *Tree) Resolve(ctx context.Context, p string) (_ Mount, inside string, _
 
 func couldBeAlbumName(name string) bool { return strings.HasSuffix(name, ")") }
 
-// assignAlbumNames returns the user's albums, each with a folder name that differs, ignoring case,
+// assignAlbumNames returns the albums, each with a folder name that differs, ignoring case,
 // from all names in own, the entries of the user's own root folder.
-func (t *Tree) assignAlbumNames(own []space.Info) ([]Mount, error) {
+func assignAlbumNames(albums []Mount, own []space.Info) (named []Mount) {
 	fold, taken := cases.Fold(), map[string]bool{}
 	for _, info := range own {
 		if couldBeAlbumName(info.Name) {
 			taken[fold.String(info.Name)] = true
 		}
 	}
-	albums, err := t.loadAlbums()
-	var named []Mount
 	for _, m := range albums {
 		names := m.candidateFolderNames()
 		if i := slices.IndexFunc(names, func(name string) bool { return !taken[fold.String(name)] }); i >= 0 {
@@ -150,20 +156,30 @@ func (t *Tree) assignAlbumNames(own []space.Info) ([]Mount, error) {
 			named = append(named, m)
 		}
 	}
-	return named, err
+	return named
 }
 
 // NamedAlbums returns the albums with the folder names that they have in a listing of the root
 // folder.
 func (t *Tree) NamedAlbums(ctx context.Context) ([]Mount, error) {
-	if albums, err := t.loadAlbums(); len(albums) == 0 {
+	return t.AlbumsToSearch(ctx, SearchBounds{})
+}
+
+// AlbumsToSearch is like [Tree.NamedAlbums], but may leave out albums that have no entry within bounds.
+func (t *Tree) AlbumsToSearch(ctx context.Context, bounds SearchBounds) ([]Mount, error) {
+	load := t.loadAlbums
+	if t.albums != nil && bounds != (SearchBounds{}) {
+		load = func() ([]Mount, error) { return t.albums.Mounts(ctx, bounds) }
+	}
+	albums, err := load()
+	if err != nil || len(albums) == 0 {
 		return nil, err
 	}
 	own, err := t.PersonalMount.Files.List(ctx, "/")
 	if err != nil {
 		return nil, err
 	}
-	return t.assignAlbumNames(own)
+	return assignAlbumNames(albums, own), nil
 }
 
 // Entry is a file or folder in the tree. Its Path is relative to its mount.

@@ -126,6 +126,18 @@ func (q *Query) SearchMount(ctx context.Context, in mounts.Mount, dir string) (f
 	return found, nil
 }
 
+// BoundsAfter returns what the results from further mounts must have in common to appear on the requested
+// page, given the result of SearchMount for the first mount.
+func (q *Query) BoundsAfter(first []space.Info) mounts.SearchBounds {
+	bounds := mounts.SearchBounds{ModifiedFrom: q.where.modifiedFrom, OnlyFavourites: q.where.requiredProp == space.FavouriteProp}
+	if q.oldestFirst || len(first) < q.resultOffset+q.resultLimit {
+		return bounds
+	}
+	oldest := slices.MinFunc(first, func(a, b space.Info) int { return a.ModTime.Compare(b.ModTime) })
+	bounds.ModifiedFrom = max(bounds.ModifiedFrom, oldest.ModTime.UnixMilli())
+	return bounds
+}
+
 // matches reports whether a file or folder satisfies the query's condition.
 func (q *Query) matches(ctx context.Context, files *space.FS, info space.Info) (_ bool, err error) {
 	if info.IsDir && q.where.needsFolderSize {
