@@ -76,6 +76,14 @@ func (c *routineCheck) isRoutine(sf *facts.Space) bool {
 	if sf.LossRecord != nil || len(f.LostFiles[sf.ID]) > 0 || f.Recovery.Offered[sf.ID] || f.Restore.BytesBySpace[sf.ID] > 0 {
 		return false
 	}
+	// The faults of a service name its space, even if that has all its copies.
+	if sf.IsBucket || sf.IsSite {
+		return false
+	}
+	// The fault of a full disk finds the owners of deleted files by their personal spaces.
+	if sf.OwnerName != "" && f.RetainedBytes[sf.OwnerID] > 0 {
+		return false
+	}
 	// Writes wait at some box, which may have left the circle.
 	for range c.index.backlogEntries(sf.ID) {
 		return false

@@ -124,3 +124,21 @@ func TestWithoutRoutineSpaces_EqualsFullReportAfterRandomChanges(t *testing.T) {
 		t.Errorf("only %d of %d reports were shortened", shortened, seeds)
 	}
 }
+
+func TestWithoutRoutineSpaces_KeepsFaultsThatNameAHealthySpace(t *testing.T) {
+	f := withAlbums(healthtest.HealthyFacts(3))
+	last := &f.Circle.Spaces[len(f.Circle.Spaces)-1]
+	last.AlbumOwnerName = ""
+	last.Name = "wiki"
+	last.IsBucket = true
+	f.DownServices = []string{"wiki"}
+	wantSameForAda(t, "a service is down", f)
+
+	f.DownServices = nil
+	last.IsBucket = false
+	last.OwnerName = "Ben"
+	last.OwnerID = "B"
+	f.DiskSpace = facts.DiskSpace{Total: 16e9, Free: 1e6}
+	f.RetainedBytes = map[ident.AccountID]int64{"B": 4e9}
+	wantSameForAda(t, "another user's trash fills the disk", f)
+}
