@@ -24,7 +24,7 @@ const borrowedRequestCount = 15
 var noticePages = regexp.MustCompile(`^/(shared(/activity)?|circle/log|v1/events|ocs/.*/(notifications|activity))?$|^mail$`)
 
 // rewindNotice matches the names in a notice about somebody else's rewind. Other pages show it too.
-var rewindNotice = regexp.MustCompile(`which undid your changes to [^<]*`)
+var rewindNotice = regexp.MustCompile(`Restore your changes to [^<]*`)
 
 // checkEverybody has each person fetch all that they can from a random running box.
 func (s *visibilityStory) checkEverybody() {

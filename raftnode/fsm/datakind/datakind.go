@@ -118,7 +118,7 @@ var (
 	SigningKey     = add("Key for service logins", NotExported, Replaced, Replaced, Replaced, Kept, NotCounted, "value/oidc")
 	CircleSecret   = add("The circle's secret", NotExported, Replaced, Replaced, Replaced, Kept, NotCounted, "ring")
 	Certificates   = add("Certificates", NotExported, Replaced, OldCircleOnly, Ended, Kept, NotCounted, "value/certs", "value/own", "value/certwatch")
-	PublicName     = add("Public name, DNS token", NotExported, ReplaceByHand, OldCircleOnly, Ended, Kept, NotCounted, "value/domain")
+	PublicName     = add("Web address, DNS token", NotExported, ReplaceByHand, OldCircleOnly, Ended, Kept, NotCounted, "value/domain")
 	MailServer     = add("Mailbox for alerts", NotExported, ReplaceByHand, OldCircleOnly, Ended, Kept, NotCounted, "value/mail")
 	RecoveryCode   = add("Disk recovery code", NotExported, ReplaceByHand, Kept, Ended, Kept, NotCounted, "lock")
 	Backups        = add("Backup code and targets", NotExported, Replaced, OldCircleOnly, Ended, Kept, NotCounted, "value/backup")
