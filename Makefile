@@ -332,8 +332,11 @@ night-rollback: ## Update the images in virtual machines, and roll back bad upda
 night-homes: ## Give a Raspberry Pi to a second home behind NAT, burn the first home, and find all photos
 	$(NIGHT) -v ./cmd/redhen/e2e/pihomes
 
-night-hosting: ## Host real programs, and burn the installer's house, also with flashed boxes and a Debian server
-	$(NIGHT) -v ./cmd/redhen/e2e/hosted
+night-hosting: ## Host real programs, and burn the installer's house, also with three flashed boxes
+	$(NIGHT) -v -skip '^TestDebian_' ./cmd/redhen/e2e/hosted
+
+night-debian: ## Host programs on a Debian server beside Docker and ufw, and take over from a flashed box
+	$(NIGHT) -v -run '^TestDebian_' ./cmd/redhen/e2e/hosted
 
 night-encryption: ## Lock and unlock each image in a virtual machine; needs a quiet machine
 	$(NIGHT) -parallel 2 -run '^TestEncryption_' ./images/vmtest
