@@ -199,14 +199,14 @@ func (b *branchDiff) mergeProgram(d *settingsDiff, m, t Space, guess changedSide
 	if source == nil || b.target.FormatLevel() < source.RequiredLevel() {
 		return target, true
 	}
-	b.mergeReplacedSecrets(t.ID, source.SecretsID)
 	side := d.changedSide(historyKey(t.ID, settingProgram, ""), guess)
+	next := *source
+	if side != sourceSide && target != nil {
+		next = *target
+	}
+	b.mergeReplacedSecrets(t.ID, next.SecretsID)
 	if side == targetSide && target != nil {
 		return target, true
-	}
-	next := *source
-	if side == bothSides && target != nil {
-		next = *target
 	}
 	name := "value/" + ProgramSecretsDir(t.ID) + "/" + next.SecretsID
 	secrets, isInSource := b.source.SealedValue(name)
@@ -229,8 +229,8 @@ func (b *branchDiff) mergeProgram(d *settingsDiff, m, t Space, guess changedSide
 	return &next, true
 }
 
-// mergeReplacedSecrets carries over the secrets that a program has had in the source before its current
-// ones. The merge may keep the source's snapshots, which need them.
+// mergeReplacedSecrets carries over the secrets that a program has had in the source, except for those
+// that are current after the merge. The merge may keep the source's snapshots, which need them.
 func (b *branchDiff) mergeReplacedSecrets(service ident.ShardID, currentID string) {
 	dir := "value/" + ProgramSecretsDir(service)
 	for _, name := range b.source.SealedValueNames(dir) {

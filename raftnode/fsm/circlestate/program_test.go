@@ -139,6 +139,18 @@ func TestBranchMerge_KeepsTheReplacedSecretsOfAProgram(t *testing.T) {
 	}
 }
 
+func TestBranchMerge_KeepsTheSecretsOfTheProgramThatLoses(t *testing.T) {
+	common, _ := newFullCircle(t, 5).fork(t)
+	common.setProgram(1)
+	target, source := common.fork(t)
+	target.setProgram(2)
+	source.setProgram(3)
+	target.mergeBranch(source.by, source.testCircle, true)
+	if got := target.view().SealedValueNames("value/" + ProgramSecretsDir(serviceID)); len(got) != 3 {
+		t.Errorf("the merged circle has the secrets %q, want those of all three versions", got)
+	}
+}
+
 func TestBranchMerge_KeepsARequestToGoBackThatMayBePending(t *testing.T) {
 	request := GoBack{Snapshot: 7, RequestID: "request", SnapshotTime: 1000, Sequence: 1}
 	goBack := func(p *Program) { p.GoBack = request }
