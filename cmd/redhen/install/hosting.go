@@ -144,6 +144,9 @@ func (c *Config) turnHostingOn(binaryPath string) error {
 		if err := os.Chown(c.rootedPath(StateDir), 0, 0); err != nil {
 			return err
 		}
+		if err := restrictToOwner(c.rootedPath(StateDir)); err != nil {
+			return err
+		}
 		// Root must not run an executable that the user redhen may have written.
 		if err := selfupdate.RebuildReleaseDir(c.rootedPath(StateDir), c.rootedPath(binaryPath)); err != nil {
 			return err

@@ -2,8 +2,10 @@ package install
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -42,5 +44,20 @@ func chownContents(dir string, o owner) error {
 			return err
 		}
 		return root.Lchown(name, o.uid, o.gid)
+	})
+}
+
+// restrictToOwner closes dir to all other users. It then fails if dir contains a symbolic link, which a
+// former owner may have left for root to write through. The box creates none there.
+func restrictToOwner(dir string) error {
+	if err := os.Chmod(dir, 0o700); err != nil {
+		return err
+	}
+	return fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.Type() == fs.ModeSymlink {
+			const advice = "remove the symbolic link %s or replace it with a bind mount, because the box would follow it as root"
+			return fmt.Errorf(advice, filepath.Join(dir, name))
+		}
+		return err
 	})
 }
