@@ -103,6 +103,22 @@ func TestGoBack_KeepsTheSecretsOfAStoppedProgram(t *testing.T) {
 	})
 }
 
+func TestGoBack_KeepsTheSecretsOfAProgramThatNoBoxRuns(t *testing.T) {
+	withHostedService(t, 2, func(t *testing.T, e hostedEnv) {
+		e.consent(e.oak)
+		before := e.lastSnapshot(e.oak)
+		e.must(programHostOf(e.oak).Withdraw(e.service))
+		time.Sleep(time.Minute)
+		e.change(func(p *circlestate.Program) { p.Env[0].Value = "unused" })
+		e.askToGoBack(e.oak, before).Submit("@program.go-back")
+		newest := fmt.Sprint(e.history(e.oak)[0].Seq)
+		e.consent(e.oak)
+		e.wantKey(e.oak, "s3cret-notes")
+		e.askToGoBack(e.oak, newest).Submit("@program.go-back")
+		e.wantKey(e.oak, "unused")
+	})
+}
+
 // A theft rotates the vault's key, and ends the client secret.
 func TestGoBack_WarnsOfStolenSecrets(t *testing.T) {
 	withHostedService(t, 3, func(t *testing.T, e hostedEnv) {

@@ -80,7 +80,7 @@ func (m *Manager) GoBack(ctx context.Context, user ident.AccountID, name, id str
 	if keepsSecrets {
 		to.secrets = to.secrets.Without(*s.Program)
 	}
-	if s.Program.IsStopped && len(to.secrets.Changed) > 0 {
+	if len(to.secrets.Changed) > 0 {
 		if err := m.savePresentSecrets(ctx, s); err != nil { // going back is the way out of trouble, so it continues
 			m.cfg.Logger.Warn("cannot save a snapshot with the present secrets", "service", name, "err", err)
 		}
@@ -103,7 +103,7 @@ func (m *Manager) GoBack(ctx context.Context, user ident.AccountID, name, id str
 	return m.describeMoment(to), err
 }
 
-// savePresentSecrets stores a snapshot without changes to the data, if a stopped program has got secrets
+// savePresentSecrets stores a snapshot without changes to the data, if the program has got secrets
 // with which it has not run yet. Otherwise no snapshot would lead back to them.
 func (m *Manager) savePresentSecrets(ctx context.Context, s service.Service) error {
 	source, _, err := hosting.FindSource(ctx, m.store(s), s.Program.GoBack)
