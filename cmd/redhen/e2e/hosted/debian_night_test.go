@@ -3,25 +3,29 @@
 package hosted
 
 import (
+	"errors"
 	"fmt"
 	"html"
 	"io"
 	"net/http"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"redhen/appliance/feature/services/image/imagetest"
+	"redhen/appliance/feature/services/service"
+	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/images/layout"
 )
 
 const (
 	// The commands of the manual.
-	turnOnHosting = "apt-get install -y --no-install-recommends crun catatonit; redhen install --hosting"
-	turnOnUfw     = "ufw allow ssh; ufw allow 80,443,8443/tcp; ufw allow 4717; ufw --force enable"
+	installRuntime = "apt-get install -y --no-install-recommends crun catatonit >/dev/null 2>&1"
+	turnOnUfw      = "ufw allow ssh; ufw allow 80,443,8443/tcp; ufw allow 4717; ufw --force enable"
 
 	echoPort = ":8099" // of a web server on the internet and at home
 )
@@ -104,55 +108,84 @@ func (a *app) describeSandbox() string {
 		`cat /proc/self/oom_score_adj /sys/fs/cgroup/memory.max; ls /dev`)
 }
 
-// Anna has a flashed box, and Ben a Debian server with Docker and ufw. Clara's box only makes the
-// majority. Each of the first two houses loses its line while it runs Miniflux with PostgreSQL.
+// writeInFossil adds a page to Fossil's SQLite database, and waits until the circle has saved it.
+func (a *app) writeInFossil(name string) {
+	list := func() (snapshots []service.Snapshot) {
+		a.manager.call("GET /v1"+a.path()+"/snapshots?all=true", nil, &snapshots) // the caller tries again
+		return snapshots
+	}
+	a.output("echo text | fossil wiki create " + name + " -R /data/repo")
+	writtenAt := time.Now()
+	a.await(name+" is saved", func() error {
+		// A snapshot that was under way may lack the page, so the data keeps changing until there is a later one.
+		if slices.ContainsFunc(list(), func(s service.Snapshot) bool { return s.Time.After(writtenAt.Add(maxLoss)) }) {
+			return nil
+		}
+		a.output("date >/data/time; sleep 5")
+		return errors.New("there is no later snapshot")
+	})
+}
+
+// Ben has a flashed box, and Clara a Debian server with Docker and ufw. Anna's box hosts nothing, and makes
+// the majority. Each of the other two loses its line while it runs Fossil. Clara then turns hosting off.
 func TestDebian_TakesOverFromAFlashedBoxAndBack(t *testing.T) {
-	fetchMiniflux(t)
 	withDebian(t, []layout.Board{layout.AMD64}, func(n *internet) {
 		houses := n.addHouses(3)
-		flashed, weir := houses[0], houses[2]
+		mill, flashed := houses[0], houses[1]
 		flashed.flashBox(layout.AMD64, flashImage(t, layout.AMD64))
-		debian := houses[1].startServer()
-		weir.setUpBox(t.TempDir())
-		debian.do(turnOnUfw)
+		debian := houses[2].startServer()
+		mill.setUpBox(t.TempDir())
+		t.Log(debian.do(turnOnUfw + "; " + installRuntime + "; ./redhen install --hosting"))
 		debian.startDocker()
-		t.Log(debian.do("apt-get install -y --no-install-recommends crun catatonit >/dev/null 2>&1; ./redhen install --hosting"))
 		formCircle(houses)
 
-		for name, image := range minifluxImages(t) {
-			n.push(name, image)
-		}
-		a := pasteCompose(houses, "feeds", "miniflux", "disk", "256 MB")
-		a.houses = houses[:2]
+		config := imagetest.Config{Cmd: []string{"sh", "-c", serveFossil}, Env: []string{searchPath, "HOME=/tmp", "USER=admin"},
+			User: "1000:1000", ExposedPorts: set("8080/tcp"), Volumes: set("/data")}
+		image := imagetest.New(t, runtime.GOARCH, config, programLayer(t, map[string]string{"usr/bin/fossil": "fossil"}))
+		a := install(houses, "wiki", "@program.other", "image", n.push("fossil:1", image), "disk", "32 MB")
+		a.houses = houses[1:]
 		a.allowEverywhere()
-		anna := n.logInToMiniflux(n.newVisitor(), a.origin())
 		sandbox := a.describeSandbox()
 
-		var written []string
-		for _, way := range [][2]*house{{flashed, debian.house}, {debian.house, flashed}} {
-			from, to := way[0], way[1]
+		var pages []string
+		takeOver := func(from, to *house) (reconnect func()) {
+			pages = append(pages, "WrittenAt"+from.name)
+			a.writeInFossil(pages[len(pages)-1])
+			must(t, a.hasState(from, "running")) // on an overloaded host, an emulated box can lose its lease
 			a.awaitState(to, "ready")
-			written = append(written, "written at "+from.name)
-			must(t, anna.write(written[len(written)-1]))
-			time.Sleep(4 * maxLoss) // the box has saved it by then, even an emulated one
-			from.awaitReplication(len(houses))
-			reconnect := from.cutLine()
+			reconnect = from.cutLine()
 			cutAt := time.Now()
 			a.awaitState(to, "running")
-			n.awaitContent(anna, written...)
-			t.Logf("RESULT: %s has taken over from %s after %.0f s", to.name, from.name, time.Since(cutAt).Seconds())
-			reconnect()
-			a.awaitState(from, "ready")
-			debian.checkDocker()
-			if to == debian.house {
-				a.checkNetwork(debian)
-				if got := a.describeSandbox(); got != sandbox {
-					t.Errorf("on Debian the program has:\n%s\nOn the flashed box it had:\n%s", got, sandbox)
-				}
+			for _, page := range pages {
+				n.await("the wiki has "+page, mill.phone.shows("/~wiki/wcontent", page))
 			}
+			t.Logf("RESULT: %s has taken over from %s after %.0f s", to.name, from.name, time.Since(cutAt).Seconds())
+			a.runCommand("fossil test-integrity -R /data/repo").WantText("@program.command.done", " 0 errors")
+			return reconnect
 		}
-		must(t, anna.write("written at the end"))
+		reconnect := takeOver(flashed, debian.house)
+		a.checkNetwork(debian)
+		if got := a.describeSandbox(); got != sandbox {
+			t.Errorf("on Debian the program has:\n%s\nOn the flashed box it had:\n%s", got, sandbox)
+		}
+		reconnect()
+		reconnect = takeOver(debian.house, flashed)
 		debian.awaitNoLeftovers()
+		debian.checkDocker()
+		reconnect()
+
+		const addBackup = "echo " + password + " | redhen backup add --as clara --dir "
+		debian.awaitSuccess("install -d -o redhen /srv/backups; " + addBackup + "/srv/backups")
+		debian.awaitSuccess("redhen backup run; ls /srv/backups/snapshots | grep .")
+		out, err := debian.try("mkdir /srv/others; " + addBackup + "/srv/others")
+		if err == nil || debian.do("ls /srv/others") != "" {
+			t.Errorf("the box writes to a folder of root: %s", out)
+		}
+		debian.do("redhen install --no-hosting")
+		n.await("the box runs again", func() error { return debian.call(boxapi.GetStatus.Route, nil, nil) })
+		if got := debian.do("find /var/lib/redhen /srv/backups ! -user redhen; ps -C redhen -o user= | sort -u"); got != "redhen" {
+			t.Errorf("want only the user redhen:\n%s", got)
+		}
 		debian.checkDocker()
 	})
 }
@@ -164,7 +197,7 @@ func TestDebian_HostsBesideDockerAndUfw(t *testing.T) {
 		houses := n.addHouses(2)
 		s := houses[0].startServer()
 		houses[1].setUpBox(t.TempDir())
-		s.do("./redhen install; install -d -o redhen /srv/backups")
+		s.do("./redhen install")
 		formCircle(houses)
 
 		config := imagetest.Config{Entrypoint: []string{"httpd", "-f", "-p", "8080", "-h", "/data"}, Env: []string{searchPath},
@@ -176,7 +209,7 @@ func TestDebian_HostsBesideDockerAndUfw(t *testing.T) {
 		if out, err := s.try("redhen install --hosting"); err == nil || !strings.Contains(out, "apt install crun catatonit") {
 			t.Errorf("without crun: %s", out)
 		}
-		if out := s.do(turnOnHosting); !strings.Contains(out, "runs as root") {
+		if out := s.do(installRuntime + "; redhen install --hosting"); !strings.Contains(out, "runs as root") {
 			t.Errorf("the administrator is not warned: %s", out)
 		}
 		a.allowEverywhere()
@@ -203,18 +236,10 @@ func TestDebian_HostsBesideDockerAndUfw(t *testing.T) {
 		a.awaitState(s.house, "running")
 		a.checkNetwork(s)
 
-		s.do("redhen backup add --as anna --dir /srv/backups")
-		s.awaitSuccess("ls /srv/backups/snapshots | grep .")
-		if out, err := s.try("mkdir /srv/others; redhen backup add --as anna --dir /srv/others"); err == nil || s.do("ls /srv/others") != "" {
-			t.Errorf("the box writes to a folder of root: %s", out)
-		}
 		a.output("echo milk >>/data/index.html")
 		s.do("redhen install --no-hosting")
 		s.awaitNoLeftovers()
 		s.checkDocker()
-		if got := s.do("find /var/lib/redhen /srv/backups ! -user redhen; ps -C redhen -o user= | sort -u"); got != "redhen" {
-			t.Errorf("want only the user redhen:\n%s", got)
-		}
 
 		// Ben's box continues with what the program wrote last.
 		a.houses = houses[1:]
