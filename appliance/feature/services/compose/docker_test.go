@@ -173,7 +173,7 @@ func describeDockerFiles(p *types.Project, s types.ServiceConfig) (files []strin
 func namesDifference(p *Project, setting string) bool {
 	container, key, _ := strings.Cut(setting, " ")
 	return slices.ContainsFunc(p.Notes, func(f Finding) bool {
-		return f.Key == "compose.note.differs" && f.Args[3] == container && (f.Args[1] == key || f.Args[1] == "profiles")
+		return f.Key == "compose.note.differs" && f.Args[3] == container && slices.Contains([]any{key, "profiles", "include"}, f.Args[1])
 	})
 }
 

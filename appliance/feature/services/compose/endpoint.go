@@ -15,6 +15,9 @@ var (
 		5432, 5672, 6379, 6881, 8443, 8883, 9443, 11211, 22000, 27017,
 	}
 	usualHTTPPorts = []int{80, 8080, 3000, 8000}
+	httpsPorts     = []int{443, 3443, 8443, 9443}
+	// backendPorts are those of directories, queues and databases, whose containers are no websites.
+	backendPorts = []int{389, 636, 1433, 1883, 3306, 5432, 5672, 6379, 8883, 11211, 27017}
 	// toolImage matches the images of tools that show or change another program's data, often without a
 	// login.
 	toolImage = regexp.MustCompile(`(?i)adminer|phpmyadmin|pgadmin|pgweb|mongo-express|redis-?(commander|insight)|` +
@@ -81,6 +84,7 @@ func (b *planner) findEndpoints() (likely []Endpoint) {
 			likely = slices.Clone(b.Endpoints)
 		}
 	}
+	b.withoutLabels = endpointLists{all: slices.Clone(b.Endpoints), likely: likely}
 	if routed := b.findRoutedEndpoints(); routed != nil {
 		return routed
 	}
@@ -128,25 +132,48 @@ func (b *planner) wantedEndpoint(likely []Endpoint) Endpoint {
 	if wanted == (Endpoint{}) {
 		wanted = Endpoint{b.project.extension.Web, b.project.extension.Port}
 	}
+	web := b.installedWebContainer()
+	staysInContainer := web != nil && (wanted.Container == "" || wanted.Container == web.Name)
+	if staysInContainer && wanted.Port == 0 {
+		return b.keepEndpoint(web, likely, wanted.Container != "")
+	}
 	if wanted.Container != "" {
 		return b.completeEndpoint(wanted, likely)
 	}
 	owners := b.containersWithPort(wanted.Port)
-	if web := b.installedWebContainer(); web != nil {
-		if wanted.Port == 0 {
-			return b.keepEndpoint(web, likely)
-		}
-		if len(owners) == 0 || slices.Contains(owners, web.Name) {
-			return Endpoint{web.Name, wanted.Port}
-		}
+	if web != nil && (len(owners) == 0 || slices.Contains(owners, web.Name)) {
+		return Endpoint{web.Name, wanted.Port}
 	}
 	guess := b.completeEndpoint(wanted, likely)
-	isGuessed := wanted.Port == 0 || len(owners) > 1
-	isComplete := guess.Container != "" && guess.Port != 0
-	if isGuessed && isComplete && b.isDoubtful(guess) {
+	if guess.Container == "" || guess.Port == 0 {
+		return guess
+	}
+	if b.isGuessed(guess, wanted) && b.isDoubtful(guess) {
 		return wanted
 	}
 	return guess
+}
+
+// isGuessed reports whether the user, who has named no container, may have meant another endpoint than e.
+func (b *planner) isGuessed(e, wanted Endpoint) bool {
+	if wanted.Port == 0 || len(b.containersWithPort(wanted.Port)) > 1 {
+		return true
+	}
+	// The port may be meant for the container that has the website now, although that does not list it.
+	if b.installedWebContainer() != nil {
+		return true
+	}
+	// Or it may be meant for the program that a tool accompanies.
+	return len(b.project.containers) > 1 && toolImage.MatchString(b.project.container(e.Container).ImageName)
+}
+
+// allPorts returns the ports of a container and of its image, whatever their protocols are.
+func (b *planner) allPorts(c *container) []int {
+	numbers := slices.Clone(b.images[c.Name].Ports)
+	for _, p := range c.ports {
+		numbers = append(numbers, p.number)
+	}
+	return numbers
 }
 
 // containersWithPort returns the names of the containers that have a port in Endpoints.
@@ -165,26 +192,6 @@ func (b *planner) installedWebContainer() *container {
 		return nil
 	}
 	return b.project.container(b.project.installed.Containers()[0].Name)
-}
-
-// keepEndpoint returns the endpoint of an installed program, whose website stays in its container. The
-// port changes only if the file has changed it.
-func (b *planner) keepEndpoint(web *container, likely []Endpoint) Endpoint {
-	old := b.project.installed
-	before := Endpoint{web.Name, old.Port}
-	if slices.Contains(b.Endpoints, before) || len(b.portsOf(web)) == 0 {
-		return before
-	}
-	if old.Compose.IsPortListed {
-		return b.completeEndpoint(Endpoint{Container: web.Name}, likely)
-	}
-	// Without a record, it is unknown whether the user had chosen the port or the file had named it.
-	isPublished := func(p port) bool { return p.isPublished && slices.Contains(b.portsOf(web), p.number) }
-	if old.Compose == (circlestate.ComposeProject{}) && slices.ContainsFunc(web.ports, isPublished) {
-		return Endpoint{Container: web.Name}
-	}
-	b.AddNote(web.at, "compose.note.port-kept", "port", old.Port, "name", web.Name)
-	return before
 }
 
 // isDoubtful reports whether the files give a reason to think that visitors were meant to reach
@@ -206,14 +213,17 @@ func (b *planner) isDoubtful(e Endpoint) bool {
 // isRival reports whether a container may be the website instead of web. isOpen says that Docker showed
 // the port of web to the network.
 func (b *planner) isRival(other, web *container, isOpen bool) bool {
-	hasHTTPPort := len(b.portsOf(other)) > 0
-	// It has only the ports of a database or the like.
-	if !hasHTTPPort && len(other.ports)+len(b.images[other.Name].Ports) > 0 {
-		return false
-	}
-	// A tool accompanies the program that the file is about.
+	ports := b.allPorts(other)
+	// A tool accompanies the program that the file is about, unless that is only a database or the like.
 	if toolImage.MatchString(web.ImageName) {
-		return true
+		isNoBackend := func(number int) bool { return !slices.Contains(backendPorts, number) }
+		return len(ports) == 0 || other.route != nil || slices.ContainsFunc(ports, isNoBackend)
+	}
+	isHTTPS := func(number int) bool { return slices.Contains(httpsPorts, number) }
+	hasHTTPPort := len(b.portsOf(other)) > 0 || slices.ContainsFunc(ports, isHTTPS)
+	// It has only the ports of other protocols.
+	if !hasHTTPPort && len(ports) > 0 {
+		return false
 	}
 	// Traefik's labels are a choice, and a container that web needs or resembles works for it.
 	if web.route != nil || b.project.dependsOn(web, other) || other.ImageName == web.ImageName {

@@ -115,3 +115,58 @@ func TestPlan_PortAloneDoesNotChooseATool(t *testing.T) {
 		describeEndpoint(makePlan(files, Options{Installed: &installed}, Choices{Port: 7})),
 	}, "unclear", "a:8080", "a:7")
 }
+
+func TestPlan_ToolIsNotChosenForLackOfAnotherPort(t *testing.T) {
+	for _, c := range []struct {
+		a, b    string
+		choices Choices
+	}{
+		{a: "image: a, ports: ['443:443']", b: localTool},
+		{a: "image: a, ports: ['2222:22']", b: localTool},
+		{a: "image: a, ports: ['3000-3001:3000-3001']", b: localTool},
+		{a: "image: a, ports: ['443:443']", b: "image: b, ports: ['127.0.0.1:8081:8080']"},
+		{a: "image: a, labels: [traefik.enable=true]", b: localTool, choices: Choices{Port: 8080}},
+	} {
+		if got := describeEndpoint(makePlan(withTwoServices(c.a, c.b), Options{}, c.choices)); got != "unclear" {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
+
+func TestPlan_UpdateThatNamesTheContainerKeepsItsPort(t *testing.T) {
+	files := withTwoServices("image: a, ports: [80], labels: ["+routeTo3000+"]", "image: b")
+	former := mustPlan(t, files, Options{FormatLevel: 5}, Choices{Web: "a", Port: 80}).Program
+	unlisted := mustPlan(t, files, Options{}, Choices{Web: "a", Port: 7}).Program
+	wantList(t, []string{
+		describeEndpoint(makePlan(files, Options{Installed: &former}, Choices{Web: "a"})),
+		describeEndpoint(makePlan(files, Options{Installed: &unlisted}, Choices{Web: "a"})),
+	}, "a:80", "a:7")
+}
+
+func TestPlan_PortAloneDoesNotMoveTheWebsiteToAHiddenContainer(t *testing.T) {
+	files := withTwoServices("image: a, ports: [80]", "image: b, expose: [8080]")
+	installed := mustPlan(t, files, Options{}, Choices{}).Program
+	wantList(t, []string{describeEndpoint(makePlan(files, Options{Installed: &installed}, Choices{Port: 8080}))}, "unclear")
+}
+
+func TestPlan_UpdateOfAFormerProgramFollowsItsPort(t *testing.T) {
+	installed := mustPlan(t, withTwoServices("image: a, ports: [80]", "image: b"), Options{FormatLevel: 5}, Choices{}).Program
+	for _, c := range []struct{ a, b, web, want, note string }{
+		{a: "ports: [81]", b: "image: b", want: "a:81", note: "port-changed 80 81 a"},
+		{a: "expose: [81]", b: "image: b", want: "a:81", note: "port-changed 80 81 a"},
+		{a: "ports: [81]", b: "image: 'adminer:port8080'", want: "a:81", note: "port-changed 80 81 a"},
+		{a: "ports: [81]", b: localTool, web: "a", want: "a:81", note: "port-changed 80 81 a"},
+		{a: "ports: [9100, 8080], labels: [" + routeTo3000 + "]", b: "image: b", want: "a:8080", note: "port-changed 80 8080 a"},
+		{a: "labels: [" + routeTo3000 + "]", b: "image: b", want: "a:80", note: "port-kept 80 a"},
+		{a: "expose: [81]", b: localTool, want: "a:80", note: "port-kept 80 a"},
+		{a: "ports: [81, 82]", b: "image: b", want: "unclear"},
+	} {
+		for _, level := range []uint64{5, 6} {
+			plan := makePlan(withTwoServices("image: a, "+c.a, c.b), Options{Installed: &installed, FormatLevel: level}, Choices{Web: c.web})
+			note := strings.Join(notesOf(plan.Report, "port-changed", "port-kept"), ", ")
+			if got := describeEndpoint(plan); got != c.want || note != c.note {
+				t.Errorf("%+v at level %d: got %s with the note %q", c, level, got, note)
+			}
+		}
+	}
+}

@@ -52,6 +52,22 @@ func (l *loader) importSection(document, imported *node) *node {
 	return document.withItems(kindMapping, append(fields, imported.withItems(kindMapping, entries...))...)
 }
 
+// define adds the entries of a top-level section under the former rules. Two files may declare the same
+// volume or network, and the first declaration counts.
+func (l *loader) define(section *node) {
+	isDefined := map[string]bool{}
+	for _, n := range l.definitions[section.key] {
+		isDefined[n.key] = true
+	}
+	for _, n := range l.mapping(section) {
+		if isDefined[n.key] && section.key != "volumes" && section.key != "networks" {
+			l.AddProblem(n.Position, "compose.problem.twice", "key", keyName(n))
+		} else {
+			l.definitions[section.key] = append(l.definitions[section.key], n)
+		}
+	}
+}
+
 // include returns the project that an item of the key "include" names, or nil.
 func (l *loader) include(item *node, depth int) *node {
 	var paths, envFiles []*node

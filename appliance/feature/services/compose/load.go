@@ -286,12 +286,17 @@ func nameEnvFile(name string) []*node {
 	return []*node{{kind: kindScalar, text: name, scope: &scope{dir: "."}}}
 }
 
-// loadFiles returns a compose file merged with its overrides and with what they include, or nil.
+// loadFiles returns a compose file merged with its overrides, or nil. Under Docker's rules, each file
+// is first merged with what it includes. Under the former rules, the overrides apply first, so they can
+// change the list of included files but not their content.
 func (l *loader) loadFiles(at *node, names []string, s *scope, depth int) *node {
 	var merged *node
 	for _, name := range names {
 		for _, document := range l.readDocuments(at, ".", name, s) {
-			merged = l.merge(merged, l.resolveServices(l.importIncludes(document, depth), depth))
+			if l.isDocker {
+				document = l.importIncludes(document, depth)
+			}
+			merged = l.merge(merged, l.resolveServices(document, depth))
 		}
 	}
 	if merged == nil {
@@ -307,6 +312,14 @@ func (l *loader) loadFiles(at *node, names []string, s *scope, depth int) *node 
 		known.with(strings.Join(definitionSections, " "), func(n *node) { l.definitions[n.key] = l.mapping(n) })
 		known["name"] = l.readName
 		known[BoxVariablesKey] = func(n *node) { l.boxVariablesChoice = n }
+	}
+	if !l.isDocker {
+		known.with(strings.Join(definitionSections, " "), l.define)
+		known["include"] = func(n *node) {
+			for _, item := range l.list(n) {
+				l.include(item, depth)
+			}
+		}
 	}
 	l.readKeys(merged, known)
 	return merged

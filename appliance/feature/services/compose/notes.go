@@ -22,7 +22,7 @@ func NoteGroups() []NoteGroup {
 // Group returns the group of a note.
 func (f Finding) Group() NoteGroup {
 	switch strings.TrimPrefix(f.Key, "compose.note.") {
-	case "middleware", "router-rule", "label-file", "other-route", "port", "port-kept", "internal":
+	case "middleware", "router-rule", "label-file", "other-route", "port", "port-kept", "port-changed", "internal":
 		return GroupAccess
 	case "override", "volume", "external-volume", "unnamed-volume", "outside", "not-uploaded", "read-only-kept",
 		"optional-file", "profile", "scaled-down", "build", "unused-image":

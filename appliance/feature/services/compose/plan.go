@@ -63,6 +63,8 @@ type planner struct {
 	images     map[string]Image
 	choices    Choices
 	containers []*container // the one that serves HTTP first
+	// withoutLabels has the endpoints that the files and images list, not counting Traefik's labels.
+	withoutLabels endpointLists
 }
 
 // Plan returns the program for a project that is not blocked. The keys of images are the names of the

@@ -25,6 +25,9 @@ type rules struct {
 	omitsBoxVariables bool
 	// projectName is the value of ${COMPOSE_PROJECT_NAME} under Docker's rules.
 	projectName string
+	// omitsPlaceholders replaces a reference to one of the box's variables with the bare name. Any
+	// placeholder that remains in the settings is then literal text for Docker.
+	omitsPlaceholders bool
 }
 
 // Load reads a project. It reports every mistake in the project's [Report], and never fails.
@@ -52,7 +55,7 @@ func Load(files Files, o Options) *Project {
 		l = load(files, o, rules{omitsBoxVariables: true})
 	}
 	if !record.HasDockerRules {
-		l.reportDifferences(docker.Project)
+		l.reportDifferences(docker)
 	}
 	if o.canRecordProject() {
 		l.record = &record
@@ -61,6 +64,7 @@ func Load(files Files, o Options) *Project {
 	l.reportGuessedName(isNameStated)
 	l.linkDockerNames()
 	l.reportBoxVariables()
+	l.reportLiteralPlaceholders()
 	return l.Project
 }
 
@@ -116,11 +120,11 @@ func (l *loader) reportBoxVariables() {
 }
 
 // reportDifferences names each setting that has another value under Docker's rules.
-func (l *loader) reportDifferences(docker *Project) {
+func (l *loader) reportDifferences(docker *loader) {
 	for _, c := range l.containers {
 		other := docker.container(c.Name)
 		if other == nil {
-			l.AddNote(c.at, "compose.note.differs", "key", "profiles", "name", c.Name)
+			l.AddNote(c.at, "compose.note.differs", "key", docker.keyThatOmits(c), "name", c.Name)
 			continue
 		}
 		own, others := c.settings(), other.settings()
@@ -140,9 +144,18 @@ func (l *loader) reportDifferences(docker *Project) {
 	}
 	for _, c := range docker.containers {
 		if l.container(c.Name) == nil {
-			l.AddNote(c.at, "compose.note.differs", "key", "profiles", "name", c.Name)
+			l.AddNote(c.at, "compose.note.differs", "key", l.keyThatOmits(c), "name", c.Name)
 		}
 	}
+}
+
+// keyThatOmits returns the key because of which the project lacks a container that it has under the other
+// rules.
+func (l *loader) keyThatOmits(c *container) string {
+	if l.definition("services", c.Name) == nil {
+		return "include"
+	}
+	return "profiles"
 }
 
 // variablePrefix begins the keys of [container.settings] that stand for a variable.

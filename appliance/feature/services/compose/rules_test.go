@@ -192,3 +192,57 @@ func TestLoad_SplitsACommandAsDockerDoes(t *testing.T) {
 	plan := mustPlan(t, withService(`command: 'grep "a\.b\n" a\ b \t $$(cat a b) #c “d e” 2>&1'`), Options{}, Choices{})
 	wantList(t, plan.Program.Args, "grep", "a.b\n", "a b", "\t", "$(cat a b)", "#c", "“d", "e”")
 }
+
+func TestPlan_FormerRulesApplyOverridesBeforeIncludes(t *testing.T) {
+	installed := &circlestate.Program{Image: testDigest, Port: 80}
+	for _, c := range []struct{ override, want, notes string }{
+		{"include: !reset []", "app", "differs include db"},
+		{"include: !override [cache.yaml]", "app cache", "differs include db"},
+		{"services: {db: !reset {}}", "app db", "differs include db"},
+		{"services: {own: {image: own}}", "app db own", ""},
+	} {
+		plan := mustPlan(t, folderOf{
+			"compose.yaml":          "include: [db.yaml]\nservices: {app: {image: app, ports: [80]}}",
+			"compose.override.yaml": c.override,
+			"db.yaml":               "services: {db: {image: db}}",
+			"cache.yaml":            "services: {cache: {image: cache}}",
+		}, Options{Installed: installed}, Choices{})
+		var names []string
+		for _, container := range plan.Program.Containers() {
+			names = append(names, container.Name)
+		}
+		got, notes := strings.Join(names, " "), strings.Join(notesOf(plan.Report, "differs"), ", ")
+		if got != c.want || notes != c.notes {
+			t.Errorf("%+v: got %q with the notes %q", c, got, notes)
+		}
+	}
+}
+
+func TestLoad_NamesLiteralTextThatTheBoxReplaces(t *testing.T) {
+	for _, c := range []struct{ keys, top, want string }{
+		{keys: "environment: {A: '$${REDHEN_URL}'}", want: "${REDHEN_URL} A"},
+		{keys: "environment: {A: '${REDHEN_URL} $${REDHEN_HOST}'}", want: "${REDHEN_HOST} A"},
+		{keys: "command: 'echo $${REDHEN_URL}'", want: "${REDHEN_URL} command"},
+		{keys: "entrypoint: ['$${REDHEN_URL}']", want: "${REDHEN_URL} entrypoint"},
+		{keys: "healthcheck: {test: 'curl $${REDHEN_URL}'}", want: "${REDHEN_URL} healthcheck"},
+		{keys: "env_file: app.env", want: "${REDHEN_URL} QUOTED"},
+		{keys: "configs: [c]", top: "configs: {c: {content: '${REDHEN_HOST} $${REDHEN_URL}'}}", want: "${REDHEN_URL} /c"},
+		{keys: "command: '$${AWS_REGION} ${AWS_ENDPOINT_URL}'", top: "x-redhen-variables: true", want: "${AWS_REGION} command"},
+		{keys: "configs: [c]", top: "configs: {c: {content: '$${REDHEN_URL}'}}"},
+		{keys: "command: '${REDHEN_URL} $$REDHEN_URL $${REDHEN_OTHER} $${AWS_REGION} ${SITE}'"},
+	} {
+		files := withService(c.keys)
+		files["compose.yaml"] += c.top
+		files["app.env"] = "QUOTED='${REDHEN_URL}'\nPLAIN=${REDHEN_URL}"
+		files[".env"] = "SITE=${REDHEN_URL}"
+		plan := mustPlan(t, files, Options{}, Choices{})
+		delete(files, ".env")
+		update := mustPlan(t, files, Options{Installed: &plan.Program}, Choices{})
+		var want []string
+		if c.want != "" {
+			want = []string{"placeholder " + c.want + " app"}
+		}
+		wantList(t, notesOf(plan.Report, "placeholder"), want...)
+		wantList(t, notesOf(update.Report, "placeholder"), want...)
+	}
+}

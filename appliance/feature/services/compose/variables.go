@@ -108,7 +108,7 @@ func (l *loader) suppliedValue(s *scope, name string) (string, bool) {
 // lookup returns the value of a variable. isNeeded says that the file has no default for it.
 func (l *loader) lookup(s *scope, name string, isNeeded bool) (string, bool) {
 	if slices.Contains(boxVariables, name) {
-		return "${" + name + "}", true
+		return l.placeholder(name), true
 	}
 	if name == projectNameVariable && l.isDocker && l.rootScope != nil {
 		l.usesProjectName = true
@@ -132,7 +132,7 @@ func (l *loader) lookup(s *scope, name string, isNeeded bool) (string, bool) {
 	case name == projectNameVariable && !l.isDocker:
 		return l.options.Name, true
 	case (isNeeded || s.isExport) && !l.omitsBoxVariables && slices.Contains(bucketVariables, name):
-		return "${" + name + "}", true
+		return l.placeholder(name), true
 	}
 	return "", false
 }
