@@ -20,6 +20,7 @@ func (m *Module) addToSharing(share *sharing.Module, pages *calendarui.Pages) {
 		ListReceived:      m.listReceived,
 		ListRows:          pages.SharedCollections,
 		ListLinks:         pages.CalendarLinks,
+		ListForPerson:     pages.SharedWith,
 		ServeSubscription: m.serveSubscription,
 	})
 }

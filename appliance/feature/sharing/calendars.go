@@ -4,6 +4,7 @@ import (
 	"redhen/appliance/feature/sharing/activity"
 	"redhen/appliance/feature/sharing/guestui"
 	"redhen/appliance/feature/sharing/linksui"
+	"redhen/appliance/feature/sharing/peopleui"
 	"redhen/appliance/feature/sharing/sharedui"
 	"redhen/appliance/frontend/page"
 	"redhen/provision/hook"
@@ -18,6 +19,8 @@ type Calendars struct {
 	ListRows func(*page.Request) []sharedui.CollectionRow
 	// ListLinks returns the subscription links of the current user's calendars.
 	ListLinks func(*page.Request) []linksui.CalendarLink
+	// ListForPerson returns the collections that one person has access to.
+	ListForPerson peopleui.Source
 	// ServeSubscription answers the visitor of such a link.
 	ServeSubscription guestui.CalendarServer
 }
@@ -32,6 +35,7 @@ func (m *Module) AddCalendars(c Calendars) {
 	}
 	if m.Links != nil {
 		m.overviewPages.LinkPages.CalendarLinks = c.ListLinks
+		m.peoplePages.ListCollections = c.ListForPerson
 		m.guestPages.ServeCalendar = c.ServeSubscription
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"redhen/appliance/feature/sharing/albumsui"
 	"redhen/appliance/feature/sharing/guestui"
 	"redhen/appliance/feature/sharing/linksui"
+	"redhen/appliance/feature/sharing/peopleui"
 	"redhen/appliance/feature/sharing/sharedui"
 	"redhen/appliance/feature/sharing/sharelink"
 	"redhen/appliance/frontend/page"
@@ -30,6 +31,7 @@ type Module struct {
 
 	overviewPages *sharedui.Pages // nil if HTTP is disabled
 	guestPages    *guestui.Pages  // nil whenever Links is
+	peoplePages   *peopleui.Pages // nil whenever Links is
 	hasCalendars  bool
 }
 
@@ -66,7 +68,14 @@ func New(c *core.Core, shares *albums.Module, browser *files.Module, gallery *ph
 		overview.LinkPages = links
 		overview.DailyMail = mailer
 		m.guestPages = guestui.New(m.Links, gallery.Library, c.Gateway.VisitorBandwidthShaper)
-		m.Pages = core.PagesOf(links, m.guestPages)
+		m.peoplePages = &peopleui.Pages{
+			Circle:          c.Circle,
+			Albums:          shares.Albums,
+			LinkPages:       links,
+			CatchUp:         c.CatchUp,
+			OfflineBoxNames: c.OfflineBoxNames,
+		}
+		m.Pages = core.PagesOf(links, m.guestPages, m.peoplePages)
 		m.Workers = append(m.Workers, core.Worker{Name: "share links", Run: m.Links.Run, Stop: core.StopAsRequest})
 	} else {
 		// The pages of albums and calendars use fragments of the link pages; see also [core.Core.PagesWithKey].

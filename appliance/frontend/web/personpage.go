@@ -22,6 +22,7 @@ const (
 type personBody struct {
 	userRow
 	Backups     []backupRow   // the user's spaces
+	Links       []page.Part   // list items that lead to the pages of features
 	Sections    []page.Part   // what features add, such as the storage limit
 	Admin       *accountAdmin // nil unless a keeper views the page of somebody else
 	OpenSection string
@@ -59,6 +60,7 @@ func (q *request) renderPerson(f *page.Form, failedSection string) error {
 	body := personBody{
 		userRow:     users[i],
 		Backups:     q.listBackups(report, func(s status.Space) bool { return s.OwnerID == users[i].ID }),
+		Links:       q.PartsAt(section.SlotPersonLinks),
 		Sections:    q.PartsAt(section.SlotPerson),
 		OpenSection: cmp.Or(failedSection, section.Requested(q.Request)),
 	}

@@ -11,12 +11,13 @@ import (
 
 // The slots of the pages that take sections.
 const (
-	SlotCircle      page.Slot = "circle"      // on "People and houses"
-	SlotPerson      page.Slot = "person"      // on the page of the user whom the path value "login" names
-	SlotMerge       page.Slot = "merge"       // on "Merge or split"
-	SlotLimits      page.Slot = "limits"      // on "Storage and limits"
-	SlotDiagnostics page.Slot = "diagnostics" // on "Diagnostics"
-	SlotSuccession  page.Slot = "succession"  // wherever a user gives up a box or an account; see [Succession]
+	SlotCircle      page.Slot = "circle"       // on "People and houses"
+	SlotPerson      page.Slot = "person"       // on the page of the user whom the path value "login" names
+	SlotPersonLinks page.Slot = "person-links" // items of the list of links at the top of that page
+	SlotMerge       page.Slot = "merge"        // on "Merge or split"
+	SlotLimits      page.Slot = "limits"       // on "Storage and limits"
+	SlotDiagnostics page.Slot = "diagnostics"  // on "Diagnostics"
+	SlotSuccession  page.Slot = "succession"   // wherever a user gives up a box or an account; see [Succession]
 )
 
 // New returns the section in the template file with the given name. Its data is a [page.Page] with
