@@ -26,6 +26,7 @@ import (
 
 	"golang.org/x/crypto/chacha20poly1305"
 
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/sleep"
 	"redhen/provision/wire"
@@ -36,7 +37,7 @@ import (
 
 // ErrSecretNotReceived means that no box has yet encrypted the vault's key for this box, so this
 // box cannot decrypt the values. Another box that has the key must be reachable once.
-var ErrSecretNotReceived = errors.New("vault: this box has not been given the circle's secret yet")
+var ErrSecretNotReceived = i18n.Conflict("no-secret", "refusal.no-secret")
 
 // ErrRejected means that the circle rejected a change. The text of the returned error includes the
 // result code.
@@ -69,8 +70,11 @@ type Vault struct {
 	cfg     Config
 	keyPair *boxKeyPair
 
-	mu            sync.Mutex // guards lastUnwrapped
+	mu            sync.Mutex // guards the fields below
 	lastUnwrapped unwrappedSecret
+	// lacksSecretSince is when a write first found this box without the vault's key. It is zero while
+	// the box has the key.
+	lacksSecretSince time.Time
 }
 
 // unwrappedSecret caches one decrypted generation of the vault's key, because decrypting it costs a
@@ -168,7 +172,7 @@ func (v *Vault) decrypt(name string, raw []byte) ([]byte, error) {
 // Put encrypts a value and stores it for all boxes.
 func (v *Vault) Put(ctx context.Context, name string, value []byte) error {
 	newValue := func(circlestate.SealedValue) ([]byte, error) { return value, nil }
-	return retryOnConflict(ctx, func() error { return v.putWithNewestRing(ctx, name, newValue) })
+	return v.write(ctx, name, newValue)
 }
 
 // Update replaces a value with the result of modify, which receives the current value, or nil if
@@ -185,7 +189,14 @@ func (v *Vault) Update(ctx context.Context, name string, modify func(old []byte)
 		}
 		return modify(plaintext)
 	}
-	return retryOnConflict(ctx, func() error { return v.putWithNewestRing(ctx, name, newValue) })
+	return v.write(ctx, name, newValue)
+}
+
+// write stores a value. It retries after a conflict, and once the vault's key has reached this box.
+func (v *Vault) write(ctx context.Context, name string, newValue func(old circlestate.SealedValue) ([]byte, error)) error {
+	return v.retryUntilSecretReceived(ctx, func() error {
+		return retryOnConflict(ctx, func() error { return v.putWithNewestRing(ctx, name, newValue) })
+	})
 }
 
 // putWithNewestRing stores a value encrypted with the newest generation of the vault's key. It

@@ -309,3 +309,31 @@ func TestUpdate_KeepsConcurrentChange(t *testing.T) {
 		}
 	})
 }
+
+func TestPut_WaitsForTheSecretOnlyOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newCircle(t)
+		va, vb := newTestVault(t, a), newTestVault(t, admitBox(t, a, false))
+		testkit.Must(t, va.Put(t.Context(), "domain", []byte("token")))
+		for _, want := range []time.Duration{secretDeliveryTimeout, 0} {
+			start := time.Now()
+			if err := vb.Put(t.Context(), "other", nil); !errors.Is(err, ErrSecretNotReceived) || time.Since(start) != want {
+				t.Errorf("while no box hands the secret on: %v after %v, want %v", err, time.Since(start), want)
+			}
+		}
+	})
+}
+
+func TestUpdate_SucceedsOnceTheSecretArrives(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newCircle(t)
+		va, vb := newTestVault(t, a), newTestVault(t, admitBox(t, a, false))
+		testkit.Must(t, va.Put(t.Context(), "domain", []byte("token")))
+		go va.Run(t.Context())
+		go vb.Run(t.Context())
+		testkit.Must(t, vb.Update(t.Context(), "domain", func(old []byte) ([]byte, error) { return append(old, '!'), nil }))
+		if got, err := va.Get("domain"); err != nil || string(got) != "token!" {
+			t.Errorf("the value is %q, %v", got, err)
+		}
+	})
+}

@@ -2,11 +2,53 @@ package vault
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"time"
 
 	"redhen/provision/roster"
 	"redhen/raftnode/fsm/circlestate"
 )
+
+// secretDeliveryTimeout is how long writes wait for the vault's key. A box gets the key about two
+// seconds after it has joined, or after another box has stored the circle's first value.
+const secretDeliveryTimeout = 8 * time.Second
+
+// retryUntilSecretReceived calls attempt again after each change in the circle while it returns
+// [ErrSecretNotReceived]. All calls share one deadline, so a box that gets no key delays only its
+// first writes.
+func (v *Vault) retryUntilSecretReceived(ctx context.Context, attempt func() error) error {
+	for {
+		changed := v.CircleChanged()
+		err := attempt()
+		remaining := v.timeLeftForSecret(errors.Is(err, ErrSecretNotReceived))
+		if remaining <= 0 {
+			return err
+		}
+		select {
+		case <-changed:
+		case <-time.After(remaining):
+			return err
+		case <-ctx.Done():
+			return err
+		}
+	}
+}
+
+// timeLeftForSecret records whether a write has lacked the vault's key, and returns how long it may
+// still wait for it.
+func (v *Vault) timeLeftForSecret(isLacking bool) time.Duration {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if !isLacking {
+		v.lacksSecretSince = time.Time{}
+		return 0
+	}
+	if v.lacksSecretSince.IsZero() {
+		v.lacksSecretSince = time.Now()
+	}
+	return secretDeliveryTimeout - time.Since(v.lacksSecretSince)
+}
 
 // WaitUntilSecretShared waits until every box of the circle can decrypt the stored values, or until
 // ctx is done. For a second or two after the vault's first key is generated, only one box has it,
