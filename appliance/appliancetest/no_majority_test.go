@@ -35,7 +35,7 @@ func TestNoMajority_PagesSayWhoCanEndTheWait(t *testing.T) {
 		mill.Destroy()
 		time.Sleep(5 * time.Minute)
 		const advice = "@takeover-advice|keepers=The person ada|house=Oak Street"
-		const offer = "@takeover.offer|houses=Mill Lane"
+		const offer = "@takeover.offer.text"
 		password := appliancetest.PasswordFor("dora")
 		dora.PostForm("/me/devices", "way", "phone", "device", "Phone", "password", password).WantText(advice)
 		dora.PostForm("/me/password", "old-password", password, "password", "three other words").WantText(advice)
@@ -66,7 +66,9 @@ func TestNoMajority_PagesSayWhoCanEndTheWait(t *testing.T) {
 		time.Sleep(2 * time.Hour)
 		oak.LoggedInBrowser("bert").Get("/").WantNo(offer)
 		ada = oak.LoggedInBrowser("ada")
-		form := ada.Get("/").WantText(offer).Click("@takeover.title")
+		// The box has not been running for a day, so it cannot be sure of the duration.
+		const duration = "@takeover.offer|houses=Mill Lane"
+		form := ada.Get("/").WantText(offer, "@takeover.offer.restarted|houses=Mill Lane").WantNo(duration).Click("@takeover.title")
 		form.Submit("@takeover.button", "house1", "Mill Lane", "password", appliancetest.PasswordFor("ada")).WantText("@takeover.done")
 		oak.NewBrowser().Get(link).WantStatus(200)
 		ada.Get("/").WantNo("@links.paused", offer)

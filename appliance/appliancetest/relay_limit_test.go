@@ -124,6 +124,6 @@ func TestRelayLimit_PausesFilesAndKeepsTheCircleWorking(t *testing.T) {
 		time.Sleep(25 * time.Hour)
 		oak.Start()
 		time.Sleep(10 * time.Minute)
-		oak.LoggedInBrowser("ada").Get("/").WantText("@takeover.offer|houses=Mill Lane", "@takeover.offer.relay")
+		oak.LoggedInBrowser("ada").Get("/").WantText("@takeover.offer.restarted|houses=Mill Lane", "@takeover.offer.relay")
 	})
 }

@@ -6,6 +6,7 @@ package losthouse
 
 import (
 	"slices"
+	"time"
 
 	"redhen/appliance/core"
 	"redhen/appliance/feature/maintenance"
@@ -20,6 +21,6 @@ func New(c *core.Core, _ *maintenance.Module) *core.Feature {
 			Removals{Circle: c.Circle, Status: c.Status}.Operations(),
 			Takeovers{Circle: c.Circle, Status: c.Status, RejoinManager: c.Rejoin}.Operations(),
 		),
-		Pages: core.PagesOf(&Pages{Circle: c.Circle, RejoinManager: c.Rejoin, StatusReporter: c.Status}),
+		Pages: core.PagesOf(&Pages{Circle: c.Circle, RejoinManager: c.Rejoin, StatusReporter: c.Status, StartedAt: time.Now()}),
 	}
 }

@@ -3,6 +3,7 @@ package losthouse
 import (
 	"embed"
 	"slices"
+	"time"
 
 	"redhen/appliance/circle"
 	"redhen/appliance/circle/rejoin"
@@ -35,6 +36,7 @@ type Pages struct {
 	Circle         *circle.Circle
 	RejoinManager  RejoinManager
 	StatusReporter status.Reporter
+	StartedAt      time.Time // when this box started
 }
 
 // Routes returns the handlers and templates of the pages.

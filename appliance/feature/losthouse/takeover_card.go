@@ -28,12 +28,22 @@ func (p *Pages) takeoverCards(q *page.Request, r status.Report) []page.ActionCar
 	}
 	return []page.ActionCard{{
 		Key:         "takeover",
-		Heading:     q.Translate("takeover.offer", "houses", q.Translator.JoinList(houses)),
+		Heading:     p.describeSilence(q, houses),
 		Text:        text,
 		ButtonPath:  "/circle/takeover",
 		ButtonLabel: q.Translate("takeover.title"),
 		Urgency:     page.UrgencyWaiting,
 	}}
+}
+
+// describeSilence says for how long the houses have been silent only if this box has been running all
+// that time. After a restart, [lastContact] can be too early: the box saves it once an hour, and it does
+// not advance while a house is online but lacks files.
+func (p *Pages) describeSilence(q *page.Request, houses []string) string {
+	if time.Since(p.StartedAt) < takeoverOfferDelay {
+		return q.Translate("takeover.offer.restarted", "houses", q.Translator.JoinList(houses))
+	}
+	return q.Translate("takeover.offer", "houses", q.Translator.JoinList(houses))
 }
 
 // longSilentHouses returns the names of the offline houses if all of them have been silent for
