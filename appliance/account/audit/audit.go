@@ -1,6 +1,6 @@
 // Package audit records what is done in a user's name without their login, and tells that user.
-// This covers commands on the socket that read the user's data or create a credential for them, and
-// password resets.
+// This covers commands on the socket that read the user's data or create a credential for them,
+// password resets, and lost devices that a keeper has disconnected.
 //
 // A box first writes each record to a local file, so an export needs no other box. [Log.Run] then
 // delivers it to three places, independently of each other: the user's notices, which are one value

@@ -94,12 +94,16 @@ func (l *Log) sendMail(ctx context.Context, r record) error {
 	})
 }
 
-// logEvent adds a notice to the event log. All users can read that, so the event has no subjects.
+// logEvent adds a notice to the event log. All users can read that, so the event has no subjects,
+// except for the keeper who has disconnected a lost device.
 func (l *Log) logEvent(ctx context.Context, login string, n Notice) error {
 	place := l.place()
 	e := circlestate.Event{Type: EventPrefix + string(n.Kind), Attrs: map[string]string{
 		"name": login, "box": place.Box, "house": place.House, "since": strconv.FormatInt(n.Last.UnixMilli(), 10),
 	}}
+	if n.Kind == LostDevice && len(n.Subjects) > 0 {
+		e.Attrs["by"] = n.Subjects[len(n.Subjects)-1]
+	}
 	var isRedundant bool
 	err := l.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error {
 		isRedundant = l.isRedundant(e, n.Kind, v.Events(circlestate.MaxEvents))

@@ -26,6 +26,9 @@ const (
 	AccessChanged  Kind = "access"          // the bucket, site or service
 	OnlyAtHome     Kind = "only-at-home"    // "Password only at home" was turned on or off
 	PasswordReset  Kind = "reset"           // the keeper who issued the reset link, if any
+	// LostDevice has the keeper who disconnected the device as its subject. With this value, a box of
+	// format level 5, which does not know the kind, shows the notice under its message "Access revoked."
+	LostDevice Kind = "revoked"
 )
 
 // isRead reports whether one task of this kind takes many requests.
@@ -66,7 +69,12 @@ func (n Notice) Fingerprint() string {
 }
 
 // Heading says what happened.
-func (n Notice) Heading(tr *i18n.Translator) string { return tr.Translate("audit." + string(n.Kind)) }
+func (n Notice) Heading(tr *i18n.Translator) string {
+	if n.Kind == LostDevice {
+		return tr.Translate("audit.lost-device")
+	}
+	return tr.Translate("audit." + string(n.Kind))
+}
 
 // Details says when and where it happened, and what it concerned.
 func (n Notice) Details(tr *i18n.Translator, now time.Time) string {
@@ -88,6 +96,8 @@ func (n Notice) Details(tr *i18n.Translator, now time.Time) string {
 		return text
 	case n.Kind == PasswordReset:
 		return text + " " + tr.Translate("audit.helper", "names", tr.JoinList(n.Subjects))
+	case n.Kind == LostDevice:
+		return text + " " + tr.Translate("audit.lost-device.by", "names", tr.JoinList(n.Subjects))
 	}
 	return text + " " + tr.Translate("audit.subjects", "n", len(n.Subjects), "names", tr.FormatFileNames(n.Subjects, 0))
 }

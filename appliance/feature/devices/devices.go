@@ -10,6 +10,7 @@ import (
 	"redhen/appliance/core"
 	"redhen/appliance/feature/devices/connectui"
 	"redhen/appliance/feature/devices/device"
+	"redhen/appliance/feature/devices/lostui"
 	"redhen/appliance/feature/devices/syncpause"
 	"redhen/appliance/feature/files"
 	"redhen/appliance/frontend/dav"
@@ -50,9 +51,18 @@ func New(c *core.Core, browser *files.Module) *Module {
 	if browser.FilePages != nil { // nil on a box without web pages
 		browser.FilePages.RecognizeCameraUploads(m.Tracker.FindCameraUploads)
 	}
+	lostPages := &lostui.Pages{
+		Circle:          c.Circle,
+		CircleState:     c.Node,
+		Authenticator:   c.Authenticator,
+		Audit:           c.Audit,
+		Devices:         m.Tracker,
+		CatchUp:         c.CatchUp,
+		OfflineBoxNames: c.OfflineBoxNames,
+	}
 	m.Feature = core.Feature{
 		Name:    "devices",
-		Pages:   core.PagesOf(m.ConnectPages),
+		Pages:   core.PagesOf(m.ConnectPages, lostPages),
 		Workers: []core.Worker{{Name: "device status", Run: m.Tracker.Run}},
 		Protocol: core.Protocol{
 			Middleware: map[core.Stage]func(http.Handler) http.Handler{

@@ -13,7 +13,7 @@ func TestLogoutElsewhere_EndsSessionOfStolenPhone(t *testing.T) {
 	phone, ben := w.newLoggedInBrowser("ada"), w.newLoggedInBrowser("ben")
 	phone.PostForm("/me/devices", "device", "My phone")
 	res := b.PostForm("/me/devices/remove", "which", w.devices("ada")[0].ID)
-	pagetest.Want(t, pagetest.Between(res.Body, "” disconnected.", "<h1>"), "@me.device.removed.browser", `action="/me/elsewhere"`, "@me.elsewhere.button")
+	pagetest.Want(t, pagetest.Between(res.Body, "” disconnected.", "<h1>"), "@me.device.removed.browser", `href="/devices/lost"`, "@me.elsewhere")
 	phone.PostForm("/me/devices", "device", "made in between")
 
 	b.Get("/devices").Submit("@me.elsewhere.button").WantHTML("@me.elsewhere.done", "@me.elsewhere.password", "View connected devices", "Your username is")
@@ -24,5 +24,5 @@ func TestLogoutElsewhere_EndsSessionOfStolenPhone(t *testing.T) {
 	for who, want := range map[*testBrowser]string{b: "Your username is", ben: "Your username is", w.newLoggedInBrowser("ada"): "Your username is", phone: `action="/login"`} {
 		who.Get("/me").WantHTML(want)
 	}
-	b.Get("/me/card").WantHTML("@me.elsewhere.button")
+	b.Get("/me/card").WantHTML("@me.elsewhere")
 }

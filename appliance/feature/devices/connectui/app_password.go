@@ -138,7 +138,7 @@ func (p *Pages) handleRevokeAppPassword(q *page.Request, f *page.Form) error {
 	}
 	q.RedirectFlash(devicesPath, page.Flash{
 		Text:    q.Translate("me.device.removed", "name", acc.AppPasswords[i].Name),
-		Details: []string{q.Translate("me.device.removed.browser")}, UndoURL: "/me/elsewhere", Label: q.Translate("me.elsewhere.button"),
+		Details: []string{q.Translate("me.device.removed.browser")}, Link: devicesPath + "/lost", LinkText: q.Translate("me.elsewhere"),
 	})
 	return nil
 }

@@ -286,7 +286,6 @@ type devicesBody struct {
 	// OtherClients have no status. They are access keys and tokens, or all clients if StatusError is set.
 	OtherClients []ConnectedClient
 	StatusError  string
-	PasskeyCount int
 	PauseCards   []page.ActionCard
 }
 
@@ -297,7 +296,7 @@ func (p *Pages) handleDevicesPage(q *page.Request) error {
 	if err != nil {
 		return err
 	}
-	body := devicesBody{PasskeyCount: len(acc.Passkeys), PauseCards: p.pauseCards(q)}
+	body := devicesBody{PauseCards: p.pauseCards(q)}
 	if body.Devices, err = p.describeDevices(q, ""); err != nil {
 		body.StatusError = q.ErrorMessage(err)
 	}

@@ -21,7 +21,6 @@ func settings(q *page.Request) []page.Setting {
 		task(kindNetworkFolder.pagePath(), q.Translate("connect.folder.head"), "keywords.connect-drive"),
 		task(devicesPath+"#another", q.Translate("another.title"), "keywords.another-device"),
 		task(devicesPath+"#browsers", q.Translate("me.elsewhere.button"), "keywords.browsers"),
-		task(devicesPath+"#elsewhere", q.Translate("me.elsewhere"), "keywords.lost-device"),
 		task(devicesPath+"#new-phone", q.Translate("devices.move"), "keywords.new-phone"),
 	}
 }

@@ -13,6 +13,8 @@ func TestSettings_SearchWithAndWithoutJavaScript(t *testing.T) {
 	p.waitForText("Lost or stolen device")
 	p.checkPage("settings-results")
 	p.tap("Lost or stolen device")
+	p.waitForText("Disconnect and log out")
+	p.tap("Connected devices")
 	p.waitForText("Log out all other browsers")
 	p.tap("My devices")
 	p.waitForText("Apps and browsers")

@@ -17,6 +17,8 @@ func TestRevokeAppPassword_OffersLogoutEverywhere(t *testing.T) {
 	p.tap("Disconnect")
 	p.waitForText("” disconnected.", "log out of its browser too")
 	p.checkPage("me-shut-out")
-	p.tap("Log out all other browsers")
-	p.waitForText("If your password is saved on a lost device", "Your username is")
+	p.press(`.toast a[href="/devices/lost"]`)
+	p.waitForText("No apps are connected.")
+	p.tap("Disconnect and log out")
+	p.waitForText("All other browsers are logged out.", "Change password")
 }
