@@ -68,7 +68,7 @@ require (
 	github.com/ulikunitz/xz v0.5.17 // decompresses downloaded images
 	github.com/vishvananda/netlink v1.3.1 // configures network interfaces and their addresses
 	github.com/wneessen/go-mail v0.8.1 // composes email to keepers and sends it by SMTP
-	github.com/yuin/goldmark v1.8.8 // parses the Markdown pages of sites (CommonMark) into a syntax tree
+	github.com/yuin/goldmark v1.8.8 // parses Markdown (CommonMark) in files and sites into a syntax tree
 	go.etcd.io/bbolt v1.5.0 // the state file of a shard
 	go.etcd.io/raft/v3 v3.7.0 // Raft consensus
 	go.uber.org/fx v1.24.0 // injects the simulated network into libp2p in tests

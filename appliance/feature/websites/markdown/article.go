@@ -2,14 +2,12 @@ package markdown
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
 	"fmt"
 	"html"
 	"net/url"
 	"path"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"github.com/yuin/goldmark/ast"
@@ -17,6 +15,7 @@ import (
 	goldhtml "github.com/yuin/goldmark/renderer/html"
 	"github.com/yuin/goldmark/util"
 
+	"redhen/appliance/media/commonmark"
 	"redhen/appliance/media/filetype"
 )
 
@@ -44,8 +43,8 @@ func (a *Article) Size() int {
 func (r *Renderer) RenderArticle(source, lang string, l LinkResolver) *Article {
 	_, source = cutFrontMatter(source)
 	if t, err := r.parse(source, lang); err == nil {
-		s := articleBuilder{document: t, LinkResolver: l, anchorCounts: map[string]int{}}
-		if a := s.build(); !s.out.isFull {
+		s := articleBuilder{document: t, LinkResolver: l, anchors: commonmark.Anchors{}}
+		if a := s.build(); !s.out.IsFull {
 			return a
 		}
 	}
@@ -81,35 +80,19 @@ type articleBuilder struct {
 	document
 	LinkResolver
 	Article
-	out          limitedBuffer
-	w            *bufio.Writer
-	anchorCounts map[string]int
-	imageCount   int
+	out        commonmark.LimitedBuffer
+	w          *bufio.Writer
+	anchors    commonmark.Anchors
+	imageCount int
 }
 
-// limitedBuffer is a buffer that accepts at most maxHTMLBytes in total. The limit is needed because
-// a document can refer to one long link many times.
-type limitedBuffer struct {
-	buf          bytes.Buffer
-	bytesWritten int
-	isFull       bool
-}
-
-func (b *limitedBuffer) Write(p []byte) (int, error) {
-	if b.bytesWritten += len(p); b.isFull || b.bytesWritten > maxHTMLBytes {
-		b.isFull = true
-		return 0, errTooComplex
-	}
-	return b.buf.Write(p)
-}
-
-// build renders the document as an Article. The caller must discard the result if b.out.isFull is
+// build renders the document as an Article. The caller must discard the result if b.out.IsFull is
 // set afterwards, which means that the HTML exceeded its size limit.
 func (b *articleBuilder) build() *Article {
 	if b.w = bufio.NewWriter(&b.out); !b.prepareTree() {
 		return nil
 	}
-	n := b.root.FirstChild()
+	n := b.Root.FirstChild()
 	if h := b.document.firstHeadline(); h != nil {
 		b.HTMLAboveHeadline = b.captureHTML(func() { b.renderBlocks(n, h) })
 		b.Headline = b.captureHTML(func() { b.renderChildren(h) })
@@ -123,14 +106,14 @@ func (b *articleBuilder) build() *Article {
 
 // captureHTML returns the HTML that write produces.
 func (b *articleBuilder) captureHTML(write func()) string {
-	b.out.buf.Reset()
+	b.out.Buffer.Reset()
 	write()
-	b.w.Flush() // the error can be ignored: b.out.isFull records a failed write
-	return b.out.buf.String()
+	b.w.Flush() // the error can be ignored: b.out.IsFull records a failed write
+	return b.out.Buffer.String()
 }
 
 func (b *articleBuilder) renderNode(n ast.Node) {
-	b.engine.Renderer().Render(b.w, b.source, n) // the error can be ignored: b.out.isFull records a failed write
+	b.Engine.Renderer().Render(b.w, b.Source, n) // the error can be ignored: b.out.IsFull records a failed write
 }
 
 func (b *articleBuilder) renderChildren(n ast.Node) {
@@ -260,11 +243,11 @@ func (b *articleBuilder) renderTable(t *extast.Table) {
 }
 
 // prepareTree sanitizes raw HTML, resolves links, and gives headings an id. It reports false if the
-// links and the raw HTML alone exceed maxHTMLBytes.
+// links and the raw HTML alone exceed commonmark.MaxHTMLBytes.
 func (b *articleBuilder) prepareTree() bool {
 	var raw []ast.Node
-	remaining := maxHTMLBytes
-	ast.Walk(b.root, func(n ast.Node, entering bool) (ast.WalkStatus, error) { // fails only if the callback does
+	remaining := commonmark.MaxHTMLBytes
+	ast.Walk(b.Root, func(n ast.Node, entering bool) (ast.WalkStatus, error) { // fails only if the callback does
 		if !entering {
 			return ast.WalkContinue, nil
 		}
@@ -278,26 +261,26 @@ func (b *articleBuilder) prepareTree() bool {
 			b.prepareImage(n)
 			remaining -= len(n.Destination) + len(n.Title)
 		case *ast.Heading:
-			n.SetAttributeString("id", []byte(b.headingAnchor(b.plainText(n))))
+			n.SetAttributeString("id", []byte(b.anchors.Add(b.plainText(n))))
 		case *extast.TaskCheckBox:
 			n.Parent().Parent().SetAttributeString("class", []byte("task"))
 		}
-		if b.out.isFull = remaining < 0; b.out.isFull {
+		if b.out.IsFull = remaining < 0; b.out.IsFull {
 			return ast.WalkStop, nil
 		}
 		return ast.WalkContinue, nil
 	})
 	clean := sanitizer{links: b.LinkResolver}
 	for _, n := range raw {
-		remaining -= clean.replace(n, b.source)
-		if b.out.isFull = remaining < 0; b.out.isFull {
+		remaining -= clean.replace(n, b.Source)
+		if b.out.IsFull = remaining < 0; b.out.IsFull {
 			break
 		}
 	}
 	if endTags := clean.closeTo(0); endTags != "" {
-		b.root.AppendChild(b.root, &sanitizedHTML{html: endTags})
+		b.Root.AppendChild(b.Root, &sanitizedHTML{html: endTags})
 	}
-	return !b.out.isFull
+	return !b.out.IsFull
 }
 
 func (b *articleBuilder) prepareImage(n *ast.Image) {
@@ -315,22 +298,4 @@ func linkMediaType(destination []byte) string {
 	name, _, _ := strings.Cut(string(destination), "?")
 	k, _ := filetype.FromName(path.Base(name))
 	return k.MediaType
-}
-
-// headingAnchor returns the unique anchor of a heading. For example, "Opening hours" yields
-// opening-hours.
-func (b *articleBuilder) headingAnchor(headline string) string {
-	id := cmp.Or(strings.Map(func(r rune) rune {
-		switch {
-		case r == ' ' || r == '-':
-			return '-'
-		case unicode.IsLetter(r) || unicode.IsNumber(r) || unicode.IsMark(r):
-			return unicode.ToLower(r)
-		}
-		return -1
-	}, headline), "part")
-	if b.anchorCounts[id]++; b.anchorCounts[id] > 1 {
-		return fmt.Sprint(id, "-", b.anchorCounts[id]-1)
-	}
-	return id
 }

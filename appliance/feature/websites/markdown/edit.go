@@ -29,7 +29,7 @@ type Editor struct{ renderer *Renderer }
 func NewEditor() *Editor {
 	engine := goldmark.New(goldmark.WithExtensions(extension.Table, extension.Strikethrough, extension.TaskList))
 	engines := map[string]func() goldmark.Markdown{i18n.English().Lang(): func() goldmark.Markdown { return engine }}
-	return &Editor{&Renderer{engines, maxParseTime}}
+	return &Editor{&Renderer{engines}}
 }
 
 // Fields are the parts of a document that a form shows separately. All but Body are plain text.
@@ -111,12 +111,12 @@ func (e *Editor) unformattedText(line string) (string, bool) {
 	if err != nil {
 		return "", false
 	}
-	for n := t.root.FirstChild().FirstChild(); n != nil; n = n.NextSibling() {
+	for n := t.Root.FirstChild().FirstChild(); n != nil; n = n.NextSibling() {
 		if n.Kind() != ast.KindText {
 			return "", false
 		}
 	}
-	return t.plainText(t.root), true
+	return t.plainText(t.Root), true
 }
 
 func (e *Editor) findDetails(body string) (details []DetailRow) {

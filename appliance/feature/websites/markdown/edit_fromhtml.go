@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"golang.org/x/net/html"
+
+	"redhen/appliance/media/commonmark"
 )
 
 // Limits on the HTML that the rich-text editor in the browser submits.
@@ -93,7 +95,7 @@ func (e *element) textContent() string {
 // not use [html.Parse], whose error recovery can make the tree much larger than the input.
 func parseElements(source string) (*element, error) {
 	if strings.Count(source, "<")+strings.Count(source, "\n")+strings.Count(source, "\r") > maxEditedElements {
-		return nil, errTooComplex
+		return nil, commonmark.ErrTooComplex
 	}
 	open := []*element{{name: "div"}}
 	for z := html.NewTokenizer(strings.NewReader(source)); z.Next() != html.ErrorToken; {
@@ -115,7 +117,7 @@ func parseElements(source string) (*element, error) {
 			}
 		}
 		if len(open) > maxEditedNestingDepth {
-			return nil, errTooComplex
+			return nil, commonmark.ErrTooComplex
 		}
 	}
 	return open[0], nil

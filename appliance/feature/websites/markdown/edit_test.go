@@ -14,6 +14,7 @@ import (
 	"redhen/appliance/feature/websites/templates"
 	"redhen/appliance/feature/websites/templatestest"
 	"redhen/appliance/i18n"
+	"redhen/appliance/media/commonmark/commonmarktest"
 )
 
 func TestEditablePage_RewritesOnlyChangedFields(t *testing.T) {
@@ -113,7 +114,7 @@ func textOf(source string) string {
 // FuzzEditablePage checks that a document survives the editor unchanged, and that it cannot inject
 // an element or attribute into the editing area.
 func FuzzEditablePage(f *testing.F) {
-	for _, text := range pathologicalInputs(3) {
+	for _, text := range commonmarktest.PathologicalInputs(3) {
 		f.Add(text)
 	}
 	f.Add(unusualSource)

@@ -9,6 +9,8 @@ import (
 	"github.com/yuin/goldmark/ast"
 	extast "github.com/yuin/goldmark/extension/ast"
 	goldhtml "github.com/yuin/goldmark/renderer/html"
+
+	"redhen/appliance/media/commonmark"
 )
 
 // editableBlock is a top-level block of a document, such as a paragraph or a list.
@@ -36,20 +38,20 @@ func (p *EditablePage) blocks(l LinkResolver) (blocks []editableBlock) {
 	if err != nil {
 		return wholeBody
 	}
-	var out limitedBuffer
+	var out commonmark.LimitedBuffer
 	w := editableHTMLWriter{document: t, LinkResolver: l, Writer: bufio.NewWriter(&out), out: &out}
 	start := 0
-	for n := t.root.FirstChild(); n != nil; n = n.NextSibling() {
+	for n := t.Root.FirstChild(); n != nil; n = n.NextSibling() {
 		end := len(p.Body)
 		if next := n.NextSibling(); next != nil {
 			end = strings.LastIndexByte(p.Body[:min(max(next.Pos(), 0), end)], '\n') + 1
 		}
-		out.buf.Reset()
+		out.Buffer.Reset()
 		isSupported := w.writeNode(n)
-		if w.Flush(); end <= start || out.isFull {
+		if w.Flush(); end <= start || out.IsFull {
 			return wholeBody
 		}
-		block := editableBlock{p.Body[start:end], out.buf.String()}
+		block := editableBlock{p.Body[start:end], out.Buffer.String()}
 		if converted, err := htmlToBlocks(block.html); !isSupported || err != nil || len(converted) != 1 || footnoteLabelPattern.MatchString(block.source) {
 			block.html = sourceHTML(block.source)
 		}
@@ -67,7 +69,7 @@ type editableHTMLWriter struct {
 	document
 	LinkResolver
 	*bufio.Writer
-	out *limitedBuffer // the destination of Writer
+	out *commonmark.LimitedBuffer // the destination of Writer
 }
 
 // writeNode writes a node and its descendants. It reports false if one of them has no editable form.
@@ -77,10 +79,10 @@ func (w editableHTMLWriter) writeNode(n ast.Node) bool {
 		w.writeText(n)
 	case *ast.RawHTML:
 		w.WriteString("<br>")
-		return brTagPattern.Match(n.Segments.Value(w.source))
+		return commonmark.IsLineBreakTag(n.Segments.Value(w.Source))
 	case *ast.AutoLink: // the renderer links a web address without markup, too
-		goldhtml.DefaultWriter.RawWrite(w, n.Label(w.source))
-		return webAddressPattern.Match(n.Label(w.source))
+		goldhtml.DefaultWriter.RawWrite(w, n.Label(w.Source))
+		return webAddressPattern.Match(n.Label(w.Source))
 	case *ast.ThematicBreak:
 		w.WriteString("<hr>")
 	case *ast.Image:
@@ -105,7 +107,7 @@ func (w editableHTMLWriter) writeNode(n ast.Node) bool {
 
 func (w editableHTMLWriter) writeChildren(n ast.Node, endTag string) bool {
 	for c := n.FirstChild(); c != nil; c = c.NextSibling() {
-		if w.out.isFull || !w.writeNode(c) {
+		if w.out.IsFull || !w.writeNode(c) {
 			return false
 		}
 	}
@@ -115,9 +117,9 @@ func (w editableHTMLWriter) writeChildren(n ast.Node, endTag string) bool {
 
 func (w editableHTMLWriter) writeText(n *ast.Text) {
 	if n.IsRaw() {
-		goldhtml.DefaultWriter.RawWrite(w, []byte(strings.ReplaceAll(string(n.Value(w.source)), "\n", " ")))
+		goldhtml.DefaultWriter.RawWrite(w, []byte(strings.ReplaceAll(string(n.Value(w.Source)), "\n", " ")))
 	} else {
-		goldhtml.DefaultWriter.Write(w, n.Value(w.source))
+		goldhtml.DefaultWriter.Write(w, n.Value(w.Source))
 	}
 	if n.SoftLineBreak() || n.HardLineBreak() {
 		w.WriteString("<br>")

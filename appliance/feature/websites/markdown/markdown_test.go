@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	markup "golang.org/x/net/html"
+
+	"redhen/appliance/media/commonmark/commonmarktest"
 )
 
 func TestRenderArticle_Layout(t *testing.T) {
@@ -53,20 +55,9 @@ func TestFootnotes_AreLinkedAndSurviveEditing(t *testing.T) {
 	}
 }
 
-// pathologicalInputs returns documents that make Markdown parsers slow or use much memory. n is the
-// number of times that the pattern of each is repeated.
-func pathologicalInputs(n int) map[string]string {
-	r := strings.Repeat
-	return map[string]string{
-		"quotes": r(">", n), "lists": r("- ", n) + "a", "stars": r("*a ", n), "nested stars": r("*a **a ", n) + r(" a** a*", n), "mixed": r("*a_ ", n), "threes": "a**b" + r("c* ", n),
-		"brackets": r("[", n) + r("]", n), "links": r("[a](", n), "angles": r("[a](<b", n), "pictures": r("![[]()", n), "comments": "a" + r("<!--", n), "ticks": r("`a``", n), "mails": r("a@", n),
-		"cells": r("a|", n) + "\n" + r("-|", n) + "\n" + r("a\n", n), "references": "[a]: " + r("x", n) + "\n" + r("\n[a]\n", n), "definitions": r("[a]: b\n", n), "apostrophes": r("'a ", n),
-	}
-}
-
 func TestRenderArticle_EnforcesCostLimits(t *testing.T) {
 	m := New()
-	for name, text := range pathologicalInputs(40_000) {
+	for name, text := range commonmarktest.PathologicalInputs(40_000) {
 		if a := m.RenderArticle(text, "", LinkResolver{BaseURL: "/", SourcePath: "/a.md"}); !a.IsRawSource || !strings.Contains(a.Body, html.EscapeString(text)) {
 			t.Errorf("%s: is laid out, or not whole", name)
 		}
@@ -76,18 +67,15 @@ func TestRenderArticle_EnforcesCostLimits(t *testing.T) {
 		"a list":  strings.Repeat("- [A song](song.pdf), *slowly*\n", 3000),
 		"a table": "|a|b|c|d|\n|-|-|-|-|\n" + strings.Repeat("| Eggs | 12 | **3.50** | [more](eggs) |\n", 1500),
 	} {
-		if len(text) > MaxSourceBytes || isTooComplex(text) {
+		if len(text) > MaxSourceBytes || m.RenderArticle(text, "", LinkResolver{}).IsRawSource {
 			t.Errorf("%s of %d bytes is too much", name, len(text))
 		}
-	}
-	if m.parseTimeout = -1; !m.RenderArticle(strings.Repeat("*a* ", 100), "", LinkResolver{}).IsRawSource {
-		t.Error("parsing goes on when its time is up")
 	}
 }
 
 // FuzzMarkdown checks that no document can inject a script, or any markup that is not allowed.
 func FuzzMarkdown(f *testing.F) {
-	for _, text := range pathologicalInputs(3) {
+	for _, text := range commonmarktest.PathologicalInputs(3) {
 		f.Add(text)
 	}
 	f.Add("---\ntitle: \"a\ndate: 1.1.1\nlang: x\n---\n# <i>\n[a](tel:\"><x> \"t\")\n\n![\"<x>](\"x.mp4)\n<javascript:x>\n- [ ] a\n\n|a|\n|:-|\n```\"><x>\n")

@@ -11,6 +11,8 @@ import (
 	"github.com/yuin/goldmark/renderer"
 	"github.com/yuin/goldmark/util"
 	"golang.org/x/net/html"
+
+	"redhen/appliance/media/commonmark"
 )
 
 // These lists decide what becomes of the HTML in a document. A tag that is in none of them, such as
@@ -30,7 +32,6 @@ var (
 	allowedAttributes = strings.Fields(`align alt colspan controls datetime dir height hidden id kind label lang loop muted open
 		reversed rowspan srclang start title type width`)
 
-	brTagPattern       = regexp.MustCompile(`(?i)^</?br\s*/?>$`)
 	tagNamePattern     = regexp.MustCompile(`^</?([a-zA-Z][^\s/>]*)`)
 	hiddenStylePattern = regexp.MustCompile(`(?i)display\s*:\s*none|visibility\s*:\s*hidden`)
 )
@@ -56,9 +57,9 @@ type sanitizer struct {
 // replace replaces an HTML block or an inline tag in the syntax tree with its sanitized form. It
 // returns the number of bytes of HTML that it generated.
 func (s *sanitizer) replace(n ast.Node, source []byte) (size int) {
-	parent, fragment := n.Parent(), rawHTMLSource(n, source)
+	parent, fragment := n.Parent(), commonmark.RawHTMLSource(n, source)
 	switch {
-	case brTagPattern.Match(fragment):
+	case commonmark.IsLineBreakTag(fragment):
 		br := ast.NewText()
 		br.SetHardLineBreak(true)
 		parent.InsertBefore(parent, n, br)
@@ -74,21 +75,10 @@ func (s *sanitizer) replace(n ast.Node, source []byte) (size int) {
 	return size
 }
 
-func rawHTMLSource(n ast.Node, source []byte) []byte {
-	block, ok := n.(*ast.HTMLBlock)
-	if !ok {
-		return n.(*ast.RawHTML).Segments.Value(source)
-	}
-	if block.HasClosure() {
-		return slices.Concat(block.Lines().Value(source), block.ClosureLine.Value(source))
-	}
-	return block.Lines().Value(source)
-}
-
 func (s *sanitizer) sanitize(fragment []byte) string {
 	var out strings.Builder
 	skipUntil := ""
-	for z := html.NewTokenizer(bytes.NewReader(fragment)); out.Len() <= maxHTMLBytes; {
+	for z := html.NewTokenizer(bytes.NewReader(fragment)); out.Len() <= commonmark.MaxHTMLBytes; {
 		kind, raw := z.Next(), bytes.Clone(z.Raw()) // Token modifies the raw bytes
 		switch t := z.Token(); {
 		case kind == html.ErrorToken:
@@ -118,7 +108,7 @@ func (s *sanitizer) startTag(t html.Token) string {
 	switch {
 	case t.Data == "iframe" || t.Data == "embed" || t.Data == "object":
 		return s.linkToEmbedded(t)
-	case slices.Contains(allowedElements, t.Data) && len(s.openElements) < maxNestingDepth:
+	case slices.Contains(allowedElements, t.Data) && len(s.openElements) < commonmark.MaxNestingDepth:
 		if !slices.Contains([]string{"p", "li", "dd", "dt", "td", "th", "tr"}, t.Data) || !s.isInnermost(t.Data) { // these end tags are optional
 			s.openElements = append(s.openElements, t.Data)
 		}

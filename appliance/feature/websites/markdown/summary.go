@@ -30,6 +30,9 @@ type Summary struct {
 // Size returns the approximate memory use of the summary in bytes.
 func (s Summary) Size() int { return 200 + len(s.Title) + len(s.Description) + len(s.MenuLabel) }
 
+// footnoteLabelPattern matches the label in a footnote or in a reference to one.
+var footnoteLabelPattern = regexp.MustCompile(`\[\^[^\]\\\n]+\]`)
+
 var htmlTitlePattern = regexp.MustCompile(`(?is)<title[^>]*>(.*?)</title`)
 
 // SummarizeHTML is like Renderer.Summarize for an HTML page.
@@ -53,7 +56,7 @@ func (r *Renderer) Summarize(source, name string) Summary {
 		if h := t.firstHeadline(); h != nil {
 			s.Title = cmp.Or(s.Title, t.summaryText(h))
 		}
-		for n := t.root.FirstChild(); n != nil && s.Description == ""; n = n.NextSibling() {
+		for n := t.Root.FirstChild(); n != nil && s.Description == ""; n = n.NextSibling() {
 			if t.isProse(n) {
 				s.Description = t.summaryText(n)
 			}

@@ -1,17 +1,13 @@
-package markdown
+package commonmark
 
 import (
 	"bytes"
-	"regexp"
 
 	"github.com/yuin/goldmark/ast"
 	extast "github.com/yuin/goldmark/extension/ast"
 	"github.com/yuin/goldmark/parser"
 	"github.com/yuin/goldmark/text"
 )
-
-// footnoteLabelPattern matches the label in a footnote or in a reference to one.
-var footnoteLabelPattern = regexp.MustCompile(`\[\^[^\]\\\n]+\]`)
 
 // textKeeper keeps the text that GitHub Flavored Markdown discards: footnotes without a reference,
 // and table cells beyond the last column. It must run before the footnote extension's transformer.
