@@ -1,6 +1,6 @@
 // Package textfile converts between the bytes of a text file and the text that an editor shows. The
 // conversion preserves the character encoding, the byte order mark (BOM) and the line endings, so
-// that saving a file changes only what the user has changed.
+// that saving a file changes only what the user has changed. [Merge] combines two people's changes.
 package textfile
 
 import (
@@ -141,6 +141,34 @@ func (f File) Encode(edited string) ([]byte, error) {
 		}
 	}
 	return nil, ErrEncoding
+}
+
+// UnixText returns the text with "\n" as its only line ending.
+func (f File) UnixText() string {
+	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(f.Text)
+}
+
+// ReplaceByte returns the bytes of the file after one ASCII character of its text has been replaced
+// with another. line and column count from zero, and column counts the bytes of f.Text.
+func (f File) ReplaceByte(line, column int, replacement byte) ([]byte, error) {
+	codec, err := htmlindex.Get(f.Encoding)
+	if err != nil {
+		return nil, ErrEncoding
+	}
+	offset := column
+	for text, ending := range lines(f.Text) {
+		if line == 0 {
+			break
+		}
+		line--
+		offset += len(text) + len(ending)
+	}
+	text := []byte(f.Text)
+	text[offset] = replacement
+	if f.HasBOM {
+		text = append([]byte(byteOrderMark), text...)
+	}
+	return codec.NewEncoder().Bytes(text)
 }
 
 // lineOccurrence identifies a line by its text, and by how many equal lines precede it.
