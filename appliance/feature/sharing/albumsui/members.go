@@ -15,7 +15,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// userRow is one row in a list of users.
+// userRow is a row of the template "album-people", in which a user chooses the members of a new album.
 type userRow struct {
 	ID   ident.AccountID
 	Name string
@@ -54,8 +54,6 @@ func (pr *pageRequest) userRows(a album.Album, selected []circlestate.SpaceMembe
 		p := userRow{ID: id, Name: all.DisplayNames[id], Selected: level != levelNone}
 		if !p.Selected {
 			level = defaultLevel
-		} else if a.SpaceName != "" {
-			p.OriginalPermissionFormValue = string(id) + " " + string(level)
 		}
 		p.PermissionOptions = pr.levelOptions(a, level)
 		list = append(list, p)
@@ -63,46 +61,83 @@ func (pr *pageRequest) userRows(a album.Album, selected []circlestate.SpaceMembe
 	return list, err
 }
 
-// membersBody is the template data of the page that lists an album's members and the actions on the
-// album as a whole.
+// membersBody is the template data of the page that lists the members of an album, a shared folder or
+// a shared file, and the actions on it as a whole.
 type membersBody struct {
 	filesui.AlbumLink
 	SpaceName, FormAction      string
-	Users                      []userRow
+	Members                    []avatar
 	CanManage, HasEditableRows bool
-	IsOnlyMember               bool // the album has no other member
+	IsOnlyMember               bool // there is no other member
 	ActiveLinkCount            int  // number of active share links
-	OnlyCopies                 filesui.OnlyCopyNotice
+
+	IsAlbum, IsFile bool
+	IsOwnShare      bool // the folder or file lies among the user's own files
+	IconKind        string
+	Levels          []permissionOption     // the levels that members can have
+	ReadersText     string                 // names all readers, if links or outer shares add to the members
+	OnlyCopies      filesui.OnlyCopyNotice // set only for an album
 }
 
 func (a *albumRequest) handleMembersPage() error { return a.renderMembersPage(a.NewForm()) }
 
 func (a *albumRequest) renderMembersPage(f *page.Form) error {
-	b := membersBody{AlbumLink: filesui.NewAlbumLink(a.Album), SpaceName: a.SpaceName, FormAction: a.albumPath() + "/people", CanManage: a.UserPermission == circlestate.PermissionManage, IsOnlyMember: len(a.Members) == 1}
-	all, err := a.albums.Users()
+	b := membersBody{
+		AlbumLink:    filesui.NewAlbumLink(a.Album),
+		SpaceName:    a.SpaceName,
+		FormAction:   a.albumPath() + "/people",
+		CanManage:    a.UserPermission == circlestate.PermissionManage,
+		IsOnlyMember: len(a.Members) == 1,
+		IsAlbum:      !a.IsSharedFolder,
+		IsFile:       a.IsSharedFile(),
+		IsOwnShare:   filesui.IsOwnShare(a.Request, &a.Album),
+		IconKind:     filesui.IconKindOf(a.Album),
+		Levels:       a.levelOptions(a.Album, levelNone),
+		ReadersText:  a.photoPages.FilePages.DescribeFolderShare(a.Request, a.Album),
+	}
+	if b.IsAlbum {
+		b.IconKind = "picture"
+		b.OnlyCopies = a.describeOnlyCopies()
+	}
+	users, err := a.albums.Users()
 	if err == nil {
 		b.ActiveLinkCount, err = a.albums.CountActiveLinks(a.Album, a.Now())
 	}
 	if err != nil {
 		return err
 	}
-	if a.IsSharedFolder {
-		return a.renderFolderMembersPage(f, b)
-	}
-	b.OnlyCopies = a.describeOnlyCopies()
-	for _, m := range a.Members {
-		if !b.CanManage || m.Account == a.OwnerID || m.Account == a.UserSession.Account {
-			b.Users = append(b.Users, userRow{Name: all.DisplayNames[m.Account], ReadOnly: true, PermissionText: a.levelLabel(levelIn(a.Members, m.Account))})
-		}
-	}
+	b.Members = a.memberAvatars(a.Album, users)
 	if b.CanManage {
-		others, err := a.userRows(a.Album, a.Members)
-		if err != nil {
-			return err
-		}
-		b.Users, b.HasEditableRows = append(b.Users, others...), len(others) > 0
+		b.HasEditableRows = a.offerLevels(b.Members)
 	}
-	return a.Render("album-people", page.Page{Title: a.Translate("album.people") + ": " + a.Title, ActiveTab: "shared", Form: f, Body: b, ExtraStylesheet: "albums.css"})
+	a.fillLinkRights(b.Members)
+	title := a.Translate("share.access") + ": " + a.Title
+	return a.Render("members", page.Page{Title: title, ActiveTab: "shared", Form: f, Body: b, ExtraStylesheet: "share.css"})
+}
+
+// offerLevels lets a manager change the level of each member but the owner and themselves, or remove
+// that member. It reports whether there is such a member.
+func (a *albumRequest) offerLevels(members []avatar) (found bool) {
+	for i, m := range members {
+		if m.ID == a.OwnerID || m.ID == a.UserSession.Account {
+			continue
+		}
+		level := levelIn(a.Members, m.ID)
+		members[i].Level = level
+		members[i].Options = append(a.levelOptions(a.Album, level), permissionOption{Value: levelNone, Label: a.levelLabel(levelNone)})
+		found = true
+	}
+	return found
+}
+
+// ownFolderURL returns the page of the shared folder among the current user's own files. For a
+// folder in the trash, it returns the Shared tab.
+func (a *albumRequest) ownFolderURL() string {
+	dir, err := a.photoPages.FilePages.LocateOwnShare(a.Request, a.Album)
+	if err != nil {
+		return "/shared"
+	}
+	return escapePath("/files/" + a.UserSession.LoginName + dir)
 }
 
 // handleAlbumSettings handles the forms on the members page: change the members, rename the album,
