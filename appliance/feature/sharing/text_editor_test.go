@@ -62,3 +62,31 @@ func TestTextEditor_SharedFileKeepsBothTexts(t *testing.T) {
 		e.ada.Get(copies[0]).WantText("again by Bert")
 	})
 }
+
+// A member cannot read the version that they have opened once somebody else has replaced it.
+func TestSharedList_MembersChangeItFromStalePages(t *testing.T) {
+	for name, sheet := range map[string]string{"folder": taxesSheet, "file": "/share?pick=/Taxes/list.md"} {
+		t.Run(name, func(t *testing.T) {
+			runWithSheet(t, func(e *sheetEnv) {
+				const list = "- [ ] eggs\n- [ ] milk\n- [ ] salt\n"
+				e.MustWrite("ada", "/Taxes/list.md", []byte(list))
+				e.send(sheet, "bert", "may", "edit")
+				e.send(sheet, "carl", "may", "look")
+				path := e.wantAlbums("bert", 1)[0].SpaceName + "/list.md"
+				bert, carl := e.LoggedInBrowser("bert"), e.LoggedInBrowser("carl")
+				shown, editor := bert.Get("/files/"+path), bert.Get("/edit/"+path)
+				checkSalt := []string{"node", shown.Field("node"), "check", shown.Find("checkbox", "salt").Attr("value")}
+
+				carl.Get("/files/" + path).WantHTML(" disabled></button>")
+				carl.PostForm("/files/"+path+"?do=task", checkSalt...).WantStatus(http.StatusForbidden)
+				e.MustHaveFile("ada", "/Taxes/list.md", []byte(list))
+
+				e.ada.Get("/edit/ada/Taxes/list.md").Submit(saveText, "text", "# Shop\n- [ ] six eggs\n- [ ] milk\n- [ ] salt\n")
+				editor.Submit(saveText, "text", "- [ ] eggs\n- [ ] oat milk\n- [ ] salt\n").WantText("@edit.merged")
+				bert.PostForm("/files/"+path+"?do=task", checkSalt...).WantStatus(http.StatusOK)
+				e.MustHaveFile("ada", "/Taxes/list.md", []byte("# Shop\n- [ ] six eggs\n- [ ] oat milk\n- [x] salt\n"))
+				e.ada.Get("/files/ada/Taxes").WantNo("@conflict.tag")
+			})
+		})
+	}
+}

@@ -43,6 +43,8 @@ func (r *pageRequest) handleFileAction() error {
 		return p.handleFolderBrowser(f)
 	case "star", "unstar":
 		return p.handleStar(r.R.URL.Query().Get("do") == "star")
+	case "task":
+		return p.handleTask(f)
 	case "rename":
 		return p.handleRename(f)
 	case "move":
@@ -151,14 +153,14 @@ func (p pathRequest) handleRename(f *page.Form) error {
 	dir, old := space.Split(p.path)
 	name := f.Get("name")
 	if !f.Require("name") {
-		return p.rerenderWithErrors(f)
+		return p.renderRenameDialog(f)
 	}
 	if f.Get("exact") == "" {
 		name = p.preserveExtension(dir, old, name)
 	}
 	if err := space.CheckName(name); err != nil {
 		f.FieldErrors["name"] = p.explainErrorWithAdvice(err)
-		return p.rerenderWithErrors(f)
+		return p.renderRenameDialog(f)
 	}
 	if name == old {
 		return p.redirectToFolder(dir, page.Flash{Text: p.Translate("file-action.nothing")})
@@ -174,7 +176,7 @@ func (p pathRequest) rename(name string, f *page.Form) error {
 	}
 	if err != nil {
 		f.FieldErrors["name"] = p.explainErrorWithAdvice(err)
-		return p.rerenderWithErrors(f)
+		return p.renderRenameDialog(f)
 	}
 	n := p.writeResultMessage("file-action.rename", a, "old", old)
 	n.SetUndo(p.urlFor("/files", space.Join(dir, a.Info.Name))+"?do=rename", p.Translate("undo"), "name", old, "exact", "yes")

@@ -192,8 +192,12 @@ func (p pathRequest) selectionQuery(path string) string {
 	return "?space=" + url.QueryEscape(p.spaceName) + "&pick=" + url.QueryEscape(path)
 }
 
-// handleLiveListing serves live updates of the directory listing of a shared folder.
+// handleLiveListing serves live updates of the directory listing of a shared folder, or of a
+// Markdown file.
 func (r *pageRequest) handleLiveListing() error {
+	if r.R.URL.Query().Has("markdown") {
+		return r.handleLiveMarkdown()
+	}
 	if _, err := r.resolvePath(); errors.Is(err, space.ErrNotFound) && r.RedirectScriptPoll("/shared") {
 		return nil
 	}

@@ -36,8 +36,9 @@ type folderBrowser struct {
 
 // folderBrowserBody is the template data of a [folderBrowser].
 type folderBrowserBody struct {
+	NewFolder              *nameDialog
 	Heading, Action, Names string // Names are joined by slashes
-	SourceURL, MkdirURL    string
+	SourceURL              string
 	SpaceName, Path        string // the folder that is shown
 	Breadcrumbs            []breadcrumb
 	Folders                []entryRow
@@ -118,8 +119,9 @@ func (b folderBrowser) render(dest pathRequest, f *page.Form) error {
 		return err
 	}
 	body := folderBrowserBody{Heading: p.Translate(key, "n", len(b.names), "name", collation.DisplayName(b.names[0])), Action: b.action, Names: strings.Join(b.names, "/"),
-		SourceURL: p.urlFor("/files", p.path), MkdirURL: self + "&do=browse", SpaceName: dest.spaceName, Path: dest.path, Breadcrumbs: b.breadcrumbs(dest),
+		SourceURL: p.urlFor("/files", p.path), SpaceName: dest.spaceName, Path: dest.path, Breadcrumbs: b.breadcrumbs(dest),
 		CanWrite: !dest.fs.ReadOnly(), IsSource: dest.isSameFolder(p)}
+	body.NewFolder = p.newFolderDialog(f, self+"&do=browse", self)
 	if p.cfg.Albums != nil {
 		if line := dest.describeFolderSharing(dest.loadFolderReaders(nil)); line != nil {
 			body.SharingText = line.Text

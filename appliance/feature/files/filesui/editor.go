@@ -36,6 +36,9 @@ type editorForm struct {
 	Node   string // the ID of the file that was opened, or "" for a new file
 	Base   string // the ID of the version that was opened
 	Format textfile.Format
+	// BaseText is the text of Base, in a shared folder or album. A merge needs it, and a member may not
+	// read a version that somebody else has replaced.
+	BaseText string
 
 	OtherVersions []entryRow // the files that were in conflict with this one when it was opened
 }
@@ -96,6 +99,9 @@ func (r *pageRequest) handleEditorPage() error {
 		return err
 	}
 	form.OtherVersions = p.listOtherVersions(info)
+	if p.album != nil {
+		form.BaseText = form.Text
+	}
 	return r.renderEditor(form, nil)
 }
 

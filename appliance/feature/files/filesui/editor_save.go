@@ -17,9 +17,9 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// maxEditorFormBytes limits the editor's form. A browser sends the text in UTF-8 and with CRLF, which
-// takes up to three times the size of the file.
-const maxEditorFormBytes = 4 * maxEditableBytes
+// maxEditorFormBytes limits the editor's form, which has the edited text and possibly the opened one. A
+// browser sends each in UTF-8 and with CRLF, which takes up to three times the size of the file.
+const maxEditorFormBytes = 7 * maxEditableBytes
 
 // saveProblem says why a text was not saved, and what else the user can try.
 type saveProblem struct {
@@ -68,11 +68,12 @@ func (r *pageRequest) parseEditorForm() (editorForm, error) {
 		return editorForm{}, errors.Join(space.ErrUploadTruncated, err)
 	}
 	form := editorForm{
-		Text:   fields.Get("text"),
-		Name:   strings.TrimSpace(fields.Get("name")),
-		Node:   fields.Get("node"),
-		Base:   fields.Get("base"),
-		Format: textfile.New().Format,
+		Text:     fields.Get("text"),
+		Name:     strings.TrimSpace(fields.Get("name")),
+		Node:     fields.Get("node"),
+		Base:     fields.Get("base"),
+		BaseText: fields.Get("base-text"),
+		Format:   textfile.New().Format,
 	}
 	form.Format.Encoding = cmp.Or(fields.Get("encoding"), textfile.UTF8)
 	form.Format.HasBOM = fields.Get("bom") == "true"
@@ -214,12 +215,14 @@ func (p pathRequest) updateTextFile(form editorForm) error {
 	if isKnown && bytes.Equal(data, opened) {
 		return p.redirectToSavedFile(current.Path, page.Flash{Text: p.Translate("file-action.nothing")})
 	}
-	options := space.PutOptions{BaseVersion: base, Size: int64(len(data)), AcceptsRepeat: true}
-	result, err := p.fs.Put(p.R.Context(), current.Path, bytes.NewReader(data), options)
-	if err != nil {
+	save := textSave{pathRequest: p, base: base, baseText: original.Text, edited: encodedText{form.Text, data}}
+	if !isKnown && current.NodeID.String() == form.Node {
+		save.baseText = form.BaseText
+	}
+	if err := save.run(form.Node); err != nil {
 		return err
 	}
-	return p.reportSavedVersion(result, current, exists)
+	return save.report(current, exists)
 }
 
 // findOpenedFile returns the file with the given ID, or else the file that has taken its path. If there
@@ -250,10 +253,14 @@ func (p pathRequest) readVersion(filePath string, version catalog.WriteID) ([]by
 	return data, err == nil
 }
 
-// reportSavedVersion redirects to the saved file, and says what has happened to it since it was
-// opened. before is the file as it was just before the write, if it existed.
-func (p pathRequest) reportSavedVersion(result space.WriteResult, before space.Info, existed bool) error {
+// report redirects to the saved file, and says what has happened to it since it was opened. before is
+// the file as it was just before the write, if it existed.
+func (s *textSave) report(before space.Info, existed bool) error {
+	p, result := s.pathRequest, s.result
 	flash := p.writeResultMessage("edit.saved", result)
+	if s.isMerged {
+		flash.Details = append(flash.Details, p.Translate("edit.merged"))
+	}
 	switch {
 	case result.IsConflictCopy && p.fs.IsSingleFile():
 		return errOwnerHasConflictCopy

@@ -3,6 +3,7 @@ package filesui
 import (
 	"cmp"
 	"context"
+	"errors"
 	"html/template"
 	"net/url"
 	"path"
@@ -20,6 +21,7 @@ import (
 	"redhen/appliance/health/status"
 	"redhen/appliance/media/filetype"
 	"redhen/appliance/media/photometa"
+	"redhen/provision/ident"
 	"redhen/provision/safeimage"
 	"redhen/provision/text/collation"
 	"redhen/raftnode/fsm/catalog"
@@ -126,6 +128,9 @@ func (r *pageRequest) handleFilesPage() error {
 	info, err := p.fs.Stat(r.R.Context(), p.path)
 	if err != nil {
 		return err
+	}
+	if r.R.URL.Query().Get("do") == "rename" {
+		return p.renderRenameDialog(r.NewForm())
 	}
 	if !info.IsDir {
 		return p.renderFilePage(info, r.NewForm())
@@ -238,31 +243,40 @@ func (p pathRequest) breadcrumbsWith(urlOf func(dir string) string) []breadcrumb
 // fileBody is the template data of the page of one file.
 type fileBody struct {
 	entryRow
-	Breadcrumbs      []breadcrumb
-	TextPreview      string // the beginning of a text file
-	PreviewTruncated bool   // TextPreview is not the whole file
-	MediaType        string // set only if a browser may display the file
-	RenditionURL     string // a JPEG of a picture that browsers cannot display, such as a HEIC photo
-	Versions         []versionRow
-	HasOlderVersions bool // Versions may be incomplete
-	IsPDF            bool
-	Menu             template.HTML
-	AuthorName       string
-	FullScreenURL    string // the full-screen page of a photo or video
-	Replication      replicationBody
-	SharedBy         *sharingLine // set if IsSharedFile
-	OtherVersions    []entryRow   // the files that are in conflict with this one
-	HasBackups       bool         // set only if IsLost
+	Breadcrumbs        []breadcrumb
+	Markdown           *markdownBody // set if the file is shown formatted
+	IsPlainMarkdown    bool          // the file is too large or too complex to be shown formatted
+	TextPreview        string        // the beginning of a text file
+	PreviewTruncated   bool          // TextPreview is not the whole file
+	MediaType          string        // set only if a browser may display the file
+	RenditionURL       string        // a JPEG of a picture that browsers cannot display, such as a HEIC photo
+	Versions           []versionRow
+	MoreVersions       []versionRow // those after the first shownVersionCount, which are collapsed
+	ListedVersionCount int          // set if the file has more versions than are listed
+	IsPDF              bool
+	MenuItems          template.HTML // the actions that the row of buttons lacks
+	RenameDialog       *nameDialog   // nil if the user cannot rename the file
+	AuthorName         string
+	FullScreenURL      string // the full-screen page of a photo or video
+	Replication        replicationBody
+	SharedBy           *sharingLine // set if IsSharedFile
+	OtherVersions      []entryRow   // the files that are in conflict with this one
+	HasBackups         bool         // set only if IsLost
 }
+
+// shownVersionCount is the number of versions that a page shows at first. Each checked task adds one.
+const shownVersionCount = 5
 
 type versionRow struct {
 	ID, ModifiedText, SizeText, AuthorName, ContentURL string
+	RestoreURL                                         string // empty if the user cannot restore the version
 	IsCurrent                                          bool
 }
 
 func (p pathRequest) renderFilePage(info space.Info, f *page.Form) error {
 	body := fileBody{entryRow: p.newEntryRow(info, false), Breadcrumbs: p.breadcrumbs(), Replication: p.buildReplicationBody()}
-	body.Breadcrumbs[len(body.Breadcrumbs)-2].URL += "?at=" + url.QueryEscape(info.Name) // link back to the file's position in the listing
+	body.Breadcrumbs = body.Breadcrumbs[:len(body.Breadcrumbs)-1]                        // the heading has the name
+	body.Breadcrumbs[len(body.Breadcrumbs)-1].URL += "?at=" + url.QueryEscape(info.Name) // link back to the file's position in the listing
 	p.addSharing(&body)
 	body.OtherVersions = p.listOtherVersions(info)
 	body.IsLost = body.Replication.lostNodes[info.NodeID]
@@ -290,16 +304,42 @@ func (p pathRequest) renderFilePage(info space.Info, f *page.Form) error {
 	if err != nil {
 		return err
 	}
-	body.HasOlderVersions = len(versions) >= catalog.MaxListedVersions
-	for _, v := range versions {
-		// A row shows when its version was saved, because a restored version keeps its old ModTime.
-		id := v.VersionID.String()
-		body.Versions = append(body.Versions, versionRow{ID: id, ModifiedText: p.FormatTime(cmp.Or(v.CreatedAt, v.ModTime)), SizeText: p.Translator.FormatBytes(v.Size),
-			AuthorName: users[v.Author], IsCurrent: v.VersionID == info.VersionID, ContentURL: body.ContentURL + "?version=" + url.QueryEscape(id)})
+	p.addVersions(&body, versions, info, users)
+	if body.TextPreview != "" && !body.IsLost && isMarkdownName(info.Name) {
+		body.Markdown, err = p.renderMarkdown(info) // the preview remains if this fails
+		body.IsPlainMarkdown = errors.Is(err, errNotFormatted)
 	}
-	body.Menu = (&rowRenderer{req: p.Request}).renderMenu(&body.entryRow)
+	renderer := rowRenderer{req: p.Request}
+	body.MenuItems = renderer.renderMoreActions(&body.entryRow)
+	if renderer.canChange(&body.entryRow) {
+		body.RenameDialog = p.renameDialog()
+	}
 	p.allowEmbeddedPDF()
 	return p.Render("file", page.Page{Title: collation.DisplayName(info.Name), ActiveTab: "files", Form: f, Body: body, IsWide: true, ExtraStylesheet: "files.css"})
+}
+
+// addVersions fills in the version history of the file whose current version is info.
+func (p pathRequest) addVersions(body *fileBody, versions []space.Info, info space.Info, users map[ident.AccountID]string) {
+	if len(versions) >= catalog.MaxListedVersions {
+		body.ListedVersionCount = len(versions)
+	}
+	rows := make([]versionRow, len(versions))
+	for i, v := range versions {
+		id := v.VersionID.String()
+		rows[i] = versionRow{
+			ID:           id,
+			ModifiedText: p.FormatTime(cmp.Or(v.CreatedAt, v.ModTime)), // a restored version keeps its old ModTime
+			SizeText:     p.Translator.FormatBytes(v.Size),
+			AuthorName:   users[v.Author],
+			IsCurrent:    v.VersionID == info.VersionID,
+			ContentURL:   body.ContentURL + "?version=" + url.QueryEscape(id),
+		}
+		if !body.ReadOnly {
+			rows[i].RestoreURL = body.PageURL + "?do=restore"
+		}
+	}
+	shown := min(len(rows), shownVersionCount)
+	body.Versions, body.MoreVersions = rows[:shown], rows[shown:]
 }
 
 // sniffContent detects the type of the file's current version from its content. If the content

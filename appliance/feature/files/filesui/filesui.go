@@ -95,6 +95,7 @@ type Pages struct {
 	zipServer     zipstream.Server
 	folderSizes   *folderSizeCache
 	fileTables    fileTables
+	fileLocks     fileLocks
 	ownRecent     *recent.Cache[listing]
 	recentCache   *recent.Cache[listing] // of shared folders
 	ownGrants     *recent.Cache[*audience.Grants]

@@ -175,6 +175,7 @@ type listingBody struct {
 	SelectionMode     bool   // the listing shows checkboxes
 	CurrentDir        string
 
+	Dialogs        []*nameDialog
 	NewFileURL     string            // the editor for a new text file
 	FileRequestURL string            // the page that lets guests upload into this folder
 	CanShare       bool              // the selection can be shared
@@ -207,9 +208,16 @@ type viewLink struct {
 }
 
 func (p pathRequest) renderFolderPage(f *page.Form) error {
+	return p.renderListing(f, p.renameDialog())
+}
+
+func (p pathRequest) renderListing(f *page.Form, rename *nameDialog) error {
 	body, err := p.buildListingBody()
 	if err != nil {
 		return err
+	}
+	if !body.ReadOnly {
+		body.Dialogs = []*nameDialog{rename, p.newFolderDialog(f, body.URL+"?do=mkdir", body.URL)}
 	}
 	if body.SearchQuery == "" && body.View == "" {
 		body.PhotosSwitch = p.newPhotosSwitch()

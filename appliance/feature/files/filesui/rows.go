@@ -115,76 +115,102 @@ func (r *rowRenderer) writeRowStart(l *entryRow) {
 	r.writeHTML(`>`)
 }
 
-// renderMenu returns the HTML of the action menu of a file, for the file's own page.
-func (r *rowRenderer) renderMenu(l *entryRow) template.HTML {
-	r.writeMenu(l)
+// renderMoreActions returns the HTML of the menu items for a file's own page, which has buttons for
+// the main actions.
+func (r *rowRenderer) renderMoreActions(l *entryRow) template.HTML {
+	r.writeMoreActions(l)
 	return template.HTML(r.out.String())
 }
 
 func (r *rowRenderer) writeMenu(l *entryRow) {
-	r.writeHTML("\n"+`<details class="menu"><summary aria-label="{}"><span aria-hidden="true">···</span></summary>`, r.req.Translate("files.actions", "name", l.DisplayName))
-	r.writeHTML(`<div data-title="{}">`, l.DisplayName)
-	r.writeActions(l)
+	r.writeHTML("\n"+`<details class="menu"><summary class="round" aria-label="{}">`, r.req.Translate("files.actions", "name", l.DisplayName))
+	r.writeLabel("more", "")
+	r.writeHTML(`</summary><div data-title="{}">`, l.DisplayName)
+	r.writeMainActions(l)
+	r.writeMoreActions(l)
 	r.writeHTML("</div></details>")
 }
 
-// writeActions writes the items of a menu. The rename form is hidden until its action is chosen.
-func (r *rowRenderer) writeActions(l *entryRow) {
+// canChange reports whether the user may rename, move and delete the entry.
+func (r *rowRenderer) canChange(l *entryRow) bool {
+	return r.req.DegradedReason == nil && !l.ReadOnly && !l.IsSharedFile
+}
+
+func (r *rowRenderer) writeMainActions(l *entryRow) {
 	fullyOperational := r.req.DegradedReason == nil
-	canChange := fullyOperational && !l.ReadOnly && !l.IsSharedFile
 	if fullyOperational && l.EditURL != "" {
-		r.writeLink(l.EditURL, r.req.Translate("edit.open"))
-	}
-	if l.IsDir {
-		r.writeHTML(`<a href="{}" data-download>{}</a>`, l.ZipURL, r.req.Translate("files.zip"))
-	} else if l.ContentURL != "" {
-		r.writeLink(l.DownloadURL(), r.req.Translate("files.download"))
+		r.writeLink(l.EditURL, "edit", r.req.Translate("edit.open"))
 	}
 	if fullyOperational && l.ShareURL != "" {
-		r.writeLink(l.ShareURL, r.req.Translate("show.title"))
+		r.writeLink(l.ShareURL, "share", r.req.Translate("show.title"))
 	}
-	if canChange {
-		r.writeHTML(`<details><summary>{}</summary><form method="post" action="{}?do=rename"><input type="hidden" name="ask" value="yes"><label>{}<input name="name" value="{}" autocomplete="off" dir="auto"></label><button>{}</button></form></details>`,
-			r.req.Translate("files.rename"), l.PageURL, r.req.Translate("field.name"), l.Name, r.req.Translate("files.rename.save"))
+	if l.IsDir {
+		r.writeHTML(`<a href="{}" data-download>`, l.ZipURL)
+		r.writeLabel("download", r.req.Translate("files.zip"))
+		r.writeHTML(`</a>`)
+	} else if l.ContentURL != "" {
+		r.writeLink(l.DownloadURL(), "download", r.req.Translate("files.download"))
+	}
+}
+
+func (r *rowRenderer) writeMoreActions(l *entryRow) {
+	fullyOperational := r.req.DegradedReason == nil
+	if r.canChange(l) {
+		r.writeHTML(`<a href="{}?do=rename" data-dialog="rename" data-value="{}">`, l.PageURL, l.Name)
+		r.writeLabel("rename", r.req.Translate("files.rename"))
+		r.writeHTML(`</a>`)
 	}
 	if fullyOperational && l.ListingURL != "" {
 		browserURL := l.ListingURL + "?pick=" + strings.ReplaceAll(url.QueryEscape(l.Name), "+", "%20")
-		if canChange {
-			r.writeLink(browserURL+"&action=move", r.req.Translate("files.move.to"))
+		if r.canChange(l) {
+			r.writeLink(browserURL+"&action=move", "move", r.req.Translate("files.move.to"))
 		}
-		r.writeLink(browserURL+"&action=copy", r.req.Translate("files.copy"))
+		r.writeLink(browserURL+"&action=copy", "copy", r.req.Translate("files.copy"))
 	}
 	if fullyOperational && l.IsStarred {
-		r.writeButton(l.PageURL+"?do=unstar", r.req.Translate("star.remove"))
+		r.writeButton(l.PageURL+"?do=unstar", "star", r.req.Translate("star.remove"))
 	} else if fullyOperational && l.CanStar {
-		r.writeButton(l.PageURL+"?do=star", r.req.Translate("star.add"))
+		r.writeButton(l.PageURL+"?do=star", "star", r.req.Translate("star.add"))
 	}
 	if !l.IsDir {
-		r.writeLink(l.PageURL+"#versions", r.req.Translate("file.versions"))
+		r.writeLink(l.PageURL+"#versions", "versions", r.req.Translate("file.versions"))
 	}
 	if fullyOperational && l.MembersURL != "" {
-		r.writeLink(l.MembersURL, r.req.Translate("album.people"))
+		r.writeLink(l.MembersURL, "people", r.req.Translate("album.people"))
 	}
 	if fullyOperational && l.RewindURL != "" {
-		r.writeLink(l.RewindURL, r.req.Translate("rewind.title"))
+		r.writeLink(l.RewindURL, "rewind", r.req.Translate("rewind.title"))
 	}
 	if fullyOperational && l.NewSiteURL != "" {
-		r.writeLink(l.NewSiteURL, r.req.Translate("sites.folder"))
+		r.writeLink(l.NewSiteURL, "site", r.req.Translate("sites.folder"))
 	}
 	if fullyOperational && l.CopyToOwnURL != "" {
-		r.writeHTML(`<form method="post" action="{}"><input type="hidden" name="ask" value="yes"><button>{}</button></form>`, l.CopyToOwnURL, r.req.Translate("album.keep"))
+		r.writeHTML(`<form method="post" action="{}"><input type="hidden" name="ask" value="yes"><button>`, l.CopyToOwnURL)
+		r.writeLabel("keep", r.req.Translate("album.keep"))
+		r.writeHTML(`</button></form>`)
 	}
-	if canChange {
-		r.writeHTML(`<form method="post" action="{}"><input type="hidden" name="ask" value="yes"><button class="remove">{}</button></form>`, l.deleteURL(), r.req.Translate("files.remove"))
+	if r.canChange(l) {
+		r.writeHTML(`<form method="post" action="{}"><input type="hidden" name="ask" value="yes"><button class="remove">`, l.deleteURL())
+		r.writeLabel("delete", r.req.Translate("files.remove"))
+		r.writeHTML(`</button></form>`)
 	}
 }
 
-func (r *rowRenderer) writeButton(action, text string) {
-	r.writeHTML(`<form method="post" action="{}"><button>{}</button></form>`, action, text)
+func (r *rowRenderer) writeButton(action, icon, text string) {
+	r.writeHTML(`<form method="post" action="{}"><button>`, action)
+	r.writeLabel(icon, text)
+	r.writeHTML(`</button></form>`)
 }
 
-func (r *rowRenderer) writeLink(to, text string) {
-	r.writeHTML(`<a href="{}">{}</a>`, to, text)
+func (r *rowRenderer) writeLink(to, icon, text string) {
+	r.writeHTML(`<a href="{}">`, to)
+	r.writeLabel(icon, text)
+	r.writeHTML(`</a>`)
+}
+
+// writeLabel writes a text after one of the icons of the template "menu-icons".
+func (r *rowRenderer) writeLabel(icon, text string) {
+	r.writeHTML(`<svg class="icon" aria-hidden="true"><use href="#icon-{}"/></svg>{}`, icon, text)
 }
 
 func (r *rowRenderer) writeCheckboxRow(l *entryRow) {

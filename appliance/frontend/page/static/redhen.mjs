@@ -145,10 +145,9 @@ document.addEventListener("click", ({ target }) => {
   question.firstElementChild.focus();
 });
 
-// Scroll a question or a calendar event fully into view when it opens, and focus a new folder's name.
+// Scroll a question or a calendar event fully into view when it opens.
 document.addEventListener("toggle", ({ target }) => {
   if (target.matches("details:is(.confirm, .event)[open]")) target.lastElementChild.scrollIntoView({ block: "nearest" });
-  if (target.matches("details.mkdir[open]")) target.querySelector("[name=folder]").focus();
 }, true);
 
 // Typing replaces a suggested title.

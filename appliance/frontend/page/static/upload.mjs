@@ -250,7 +250,7 @@ const finish = () => {
   clearTimeout(stallTimer);
   if (pageHidden || pendingNavigations || reporting || !items.length || waitingParts.length) return; // the next page reports the results
   savePendingNames(); // a browser can close the tab without "pagehide", and the next would report the files as stopped
-  const busy = document.activeElement?.matches("input:not([type=file]), textarea, select") || document.querySelector("details:is(.menu, .panel)[open], details.mkdir[open]");
+  const busy = document.activeElement?.matches("input:not([type=file]), textarea, select") || document.querySelector("details:is(.menu, .panel)[open], dialog[open]");
   if (form?.dataset.done === items.at(-1).done && !busy) return showResults();
   const failed = expandBundles(items).filter((member) => member.state === "failed").map((member) => member.name);
   const firstNames = failed.slice(0, 3).join(", ") + (failed.length > 3 ? ", …" : "");
@@ -445,6 +445,7 @@ const setUpForm = () => {
   files.addEventListener("click", openPicker(false));
   if (form.dataset.folder && "webkitdirectory" in input) {
     const folderButton = Object.assign(document.createElement("button"), { type: "button", className: "quiet", textContent: form.dataset.folder });
+    folderButton.prepend(...[...files.querySelectorAll(".icon")].map((icon) => icon.cloneNode(true)));
     folderButton.addEventListener("click", openPicker(true));
     files.after(folderButton);
   }

@@ -73,6 +73,7 @@ func runAlbumScenario(t testing.TB, noJS bool) {
 	anna.waitForText("Anna Brown’s albums\nStored in 2 houses")
 
 	anna.shareFolderWith(ben, mill, oak)
+	anna.shareListWith(ben, mill, oak)
 
 	t.Log("Anna's house burns")
 	anna.navigate("about:blank")

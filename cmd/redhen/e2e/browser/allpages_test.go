@@ -38,7 +38,7 @@ func (p *phoneBrowser) checkAllKeeperPages(at *testBox) {
 	p.navigate(base + "/files/anna/Apple%20cake.txt")
 	p.waitForText("500 g apples", "Storage locations", "Version history")
 	p.checkPage("file")
-	p.tap("Options for")
+	p.tap("More")
 	p.checkPage("file-menu")
 	p.tap("Add star")
 	p.waitForText("“Apple cake.txt” starred.")
@@ -238,7 +238,7 @@ func (p *phoneBrowser) checkWebDAVConsistency(at *testBox) {
 	}
 	p.navigate(at.URL() + "/files/anna/Shopping.txt")
 	p.waitForText("eggs, flour")
-	p.tap("Options for")
+	p.tap("More")
 	p.tap("Delete")
 	p.waitForText("“Shopping.txt” deleted.")
 	if code := dav(http.MethodGet, "Shopping.txt"); code != http.StatusNotFound {

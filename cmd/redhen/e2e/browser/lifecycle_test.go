@@ -85,7 +85,7 @@ func (p *phoneBrowser) checkConcurrentRename(other *phoneBrowser, firstBox, seco
 	p.navigate(firstBox.URL() + "/files/anna/hens.txt")
 	p.waitForText("Storage locations")
 	for _, browser := range []*phoneBrowser{p, other} {
-		browser.tap("Options for")
+		browser.tap("More")
 		browser.tap("Rename")
 	}
 	p.fillFields("name", "our hens.txt")

@@ -1,6 +1,7 @@
 // Dragging rows onto a folder, the right-click menu, and "Select all". The listeners are on the
 // document, because the list can be replaced while the page is open. Files from the desktop are left
 // to upload.mjs.
+import "./dialog.mjs";
 import { openMenuAt } from "./menu.mjs";
 
 export { canShow, show, submit } from "./browse.mjs";
@@ -63,17 +64,6 @@ document.addEventListener("drop", (event) => {
   document.querySelector("main").append(form);
   form.requestSubmit();
 });
-
-// A draggable row would keep the mouse from selecting text in the row's rename field.
-document.addEventListener("toggle", ({ target }) => {
-  const row = target.matches("details.menu") && target.closest("li[data-name]");
-  if (row) row.draggable = !target.open;
-  // Renaming starts with the name selected, without its extension.
-  const field = target.matches(".menu details[open]") && target.querySelector("input[name=name]:not([type=hidden])");
-  if (!field) return;
-  field.focus();
-  field.setSelectionRange(0, field.value.replace(/(?<=.)\.\w{1,5}$/, "").length);
-}, true);
 
 // A touch screen shows no tooltips, so the selection bar repeats the tooltip of a single selected tile.
 const showSelectedDetails = () => {

@@ -23,8 +23,9 @@ const storeDraft = () => {
 const restoreDraft = () => {
   try {
     const values = JSON.parse(sessionStorage.getItem(draftKey));
-    if (values?.length !== fields.length || savedDraft === null) return;
-    fields.forEach((field, i) => { field.value = values[i]; });
+    const isSameKind = values && Boolean(values[0]) === Boolean(form.elements.node.value); // a new file has no ID
+    if (!isSameKind || savedDraft === null) return;
+    fields.forEach((field, i) => { field.value = values[i] ?? ""; }); // older releases stored no base text
     document.getElementById("draft-restored").hidden = !hasChanges();
   } catch { /* the storage is blocked */ }
 };
