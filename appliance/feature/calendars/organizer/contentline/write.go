@@ -1,6 +1,8 @@
 package contentline
 
 import (
+	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"slices"
@@ -14,6 +16,27 @@ const maxLineBytes = 75
 // Bytes serializes the component as a UTF-8 file with CRLF line endings. Lines are folded at
 // character boundaries.
 func (c *Component) Bytes() []byte { return c.appendTo(nil) }
+
+// BytesSpelledAs is like [Component.Bytes], but writes the names of extension properties in the case
+// that they have in file, such as Apple's "X-ABLabel". Not every program ignores the case.
+func (c *Component) BytesSpelledAs(file []byte) []byte {
+	spellings := map[string]string{}
+	for line := range bytes.Lines(file) {
+		end := bytes.IndexAny(line[:min(len(line), maxLineBytes)], ";:")
+		if end < 0 {
+			continue
+		}
+		name := string(line[bytes.LastIndexByte(line[:end], '.')+1 : end])
+		if upper := strings.ToUpper(name); IsValidName(name) && spellings[upper] == "" && strings.HasPrefix(upper, "X-") {
+			spellings[upper] = name
+		}
+	}
+	spelled := c.Clone()
+	for i, l := range spelled.Props {
+		spelled.Props[i].Name = cmp.Or(spellings[l.Name], l.Name)
+	}
+	return spelled.Bytes()
+}
 
 func (c *Component) appendTo(b []byte) []byte {
 	b = appendFolded(b, "BEGIN:"+c.Name)

@@ -1,12 +1,11 @@
 // Package vcard interprets vCard data. It extracts the fields of a contact that are displayed to
-// users, and converts cards from old phones (vCard 2.1) to the version that current clients accept
+// users, edits them, and converts cards from old phones (vCard 2.1) to the version that current clients accept
 // (3.0, RFC 2426). It also converts between 3.0 and 4.0 (RFC 6350).
 package vcard
 
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -60,12 +59,17 @@ func ParseCard(p *contentline.Component) Card {
 		Notes:        contentline.Truncate(p.FirstProperty("NOTE").Text(), maxNotesBytes),
 		IsGroup:      strings.EqualFold(cmp.Or(p.FirstProperty("KIND").Text(), p.FirstProperty("X-ADDRESSBOOKSERVER-KIND").Text()), "group"),
 	}
-	n := p.FirstProperty("N").SplitValue(5)
-	c.Name = cmp.Or(p.FirstProperty("FN").Text(), contentline.JoinNonEmpty(" ", n[3], n[1], n[2], n[0], n[4]), p.FirstProperty("NICKNAME").Text(), c.Organisation)
+	c.Name = cmp.Or(p.FirstProperty("FN").Text(), joinName(p), p.FirstProperty("NICKNAME").Text(), c.Organisation)
 	for _, d := range slices.Concat(c.Emails, c.Phones) {
 		c.Name = cmp.Or(c.Name, d.Value)
 	}
 	return c
+}
+
+// joinName returns the components of a card's structured name in their Western order.
+func joinName(p *contentline.Component) string {
+	n := p.FirstProperty("N").SplitValue(nameLength)
+	return contentline.JoinNonEmpty(" ", n[3], n[1], n[2], n[0], n[4])
 }
 
 // maxNotesBytes limits the notes of a card, because the cards of an address book are held in memory.
@@ -132,13 +136,15 @@ func parseBirthday(l contentline.Property) Birthday {
 	text, _, _ := strings.Cut(l.Text(), "T")
 	if rest, ok := strings.CutPrefix(text, "--"); ok {
 		text = "1604" + rest
+	} else if omitted := l.ParamValue("X-APPLE-OMIT-YEAR"); len(omitted) == 4 && strings.HasPrefix(text, omitted) {
+		text = "1604" + text[4:] // a leap year, unlike some of the years that stand for none
 	}
 	t, err := time.Parse("20060102", strings.ReplaceAll(text, "-", ""))
 	if err != nil {
 		return Birthday{}
 	}
 	b := Birthday{t.Year(), t.Month(), t.Day()}
-	if b.Year == 1604 || strconv.Itoa(b.Year) == l.ParamValue("X-APPLE-OMIT-YEAR") {
+	if b.Year == 1604 {
 		b.Year = 0
 	}
 	return b
