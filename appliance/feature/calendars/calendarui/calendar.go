@@ -45,6 +45,7 @@ type eventView struct {
 	Name, Location, Notes string
 	FileURL               string // empty in another user's calendar
 	EditURL               string // empty if the user can only view the event
+	ContactURL            string // set only for a birthday
 	ShowsCalendar         bool   // the summary line names the calendar
 	TimeText              string // the time on this day
 	DateRangeText         string // the full date range, if the event spans several days
@@ -98,16 +99,21 @@ func (or *organizerRequest) handleCalendarPage() error {
 	return or.Render("calendar", page.Page{Title: or.Translate("agenda.title"), ActiveTab: "more", ExtraStylesheet: stylesheet, IsWide: true, Body: b})
 }
 
-// loadOccurrences returns the occurrences in the range [from, to), and records in b whether some
-// may be missing or wrong.
-func (or *organizerRequest) loadOccurrences(b *calendarBody, from, to time.Time) ([]organizer.Occurrence, error) {
+// loadOccurrences returns the birthdays and the occurrences in the range [from, to), and records in b
+// whether some may be missing or wrong.
+func (or *organizerRequest) loadOccurrences(b *calendarBody, from, to time.Time) ([]agendaEntry, error) {
+	entries := or.loadBirthdays(b, from, to)
 	if !b.HasEvents {
-		return nil, nil
+		b.HasEvents = len(entries) > 0
+		return entries, nil
 	}
 	all, err := or.Organizer.Agenda(or.R.Context(), or.userFiles, from, to, from.Location())
-	b.IsIncomplete = all.IsIncomplete
+	b.IsIncomplete = b.IsIncomplete || all.IsIncomplete
 	b.DoubtfulCount, b.DoubtfulEvents = all.DoubtfulCount, or.newDoubtfulEventViews(all.DoubtfulEvents)
-	return all.Occurrences, err
+	for _, o := range all.Occurrences {
+		entries = append(entries, agendaEntry{Occurrence: o})
+	}
+	return entries, err
 }
 
 func (or *organizerRequest) mayHaveEvents(c organizer.Collection) bool {
@@ -116,9 +122,9 @@ func (or *organizerRequest) mayHaveEvents(c organizer.Collection) bool {
 
 // occurrencesOn returns the occurrences that overlap the day that begins at start. Those that fill
 // the whole day come first.
-func occurrencesOn(start time.Time, all []organizer.Occurrence) []organizer.Occurrence {
+func occurrencesOn(start time.Time, all []agendaEntry) []agendaEntry {
 	end := startOfDay(start, 1)
-	var whole, timed []organizer.Occurrence
+	var whole, timed []agendaEntry
 	for _, o := range all {
 		switch {
 		case !o.Start.Before(end) || !o.End.After(start) && o.Start.Before(start):
@@ -131,12 +137,12 @@ func occurrencesOn(start time.Time, all []organizer.Occurrence) []organizer.Occu
 	return slices.Concat(whole, timed)
 }
 
-func fillsDay(o organizer.Occurrence, start, end time.Time) bool {
+func fillsDay(o agendaEntry, start, end time.Time) bool {
 	return o.IsAllDay || o.Start.Before(start) && !o.End.Before(end)
 }
 
 // newDayView returns the day that begins at start, with the given occurrences.
-func (or *organizerRequest) newDayView(start, now time.Time, occurrences []organizer.Occurrence) dayView {
+func (or *organizerRequest) newDayView(start, now time.Time, occurrences []agendaEntry) dayView {
 	d := dayView{Date: start.Format(time.DateOnly), DayOfMonth: start.Day(), Weekday: i18n.Capitalize(or.Translate(fmt.Sprint("weekday.", int(start.Weekday()))))}
 	d.IsToday = d.Date == now.Format(time.DateOnly)
 	for _, o := range occurrences {
@@ -145,11 +151,12 @@ func (or *organizerRequest) newDayView(start, now time.Time, occurrences []organ
 	return d
 }
 
-func (or *organizerRequest) newEventView(o organizer.Occurrence, start, end time.Time) eventView {
+func (or *organizerRequest) newEventView(o agendaEntry, start, end time.Time) eventView {
 	e := eventView{
 		calendarLabel: calendarLabel{or.displayTitle(o.CalendarTitle), o.CalendarColour},
 		Name:          cmp.Or(o.Title, or.Translate("agenda.untitled")), Location: o.Location, Notes: o.Notes, FileURL: or.filePageURL(o.FilePath),
-		ShowsCalendar: or.hasSeveralCalendars,
+		ShowsCalendar: or.hasSeveralCalendars && o.contactURL == "",
+		ContactURL:    o.contactURL,
 	}
 	if o.CanEdit {
 		e.EditURL = or.eventURL("/calendar/event", o.Ref)

@@ -1,6 +1,6 @@
-// Package calendarui serves a user's calendar and contacts: the month and week views, the form
-// that adds and edits events, the list of contacts, the settings and sharing of each collection (a
-// calendar or an address book), and import and export. Contacts are edited only in client apps.
+// Package calendarui serves a user's calendar and contacts: the month and week views, the list
+// of contacts, the forms that add and edit events and contacts, the settings and sharing of each
+// collection (a calendar or an address book), and import and export.
 package calendarui
 
 import (
@@ -54,7 +54,14 @@ func (p *Pages) Routes() page.Routes {
 		"POST /calendar/event":   p.wrapHandler(page.WithForm((*organizerRequest).handleSaveEvent)),
 		"POST /calendar/delete":  p.wrapHandler(page.WithForm((*organizerRequest).handleDeleteEvent)),
 		"POST /calendar/restore": p.wrapHandler(page.WithForm((*organizerRequest).handleRestoreEvent)),
+		"POST /calendar/undo":    p.wrapHandler(page.WithForm((*organizerRequest).handleUndoEventChange)),
 		"GET /contacts":          p.wrapHandler((*organizerRequest).handleContactsPage),
+		"GET /contacts/new":      p.wrapHandler((*organizerRequest).handleNewContactPage),
+		"POST /contacts/new":     p.wrapHandler(withContactForm((*organizerRequest).handleCreateContact)),
+		"GET /contacts/edit":     p.wrapHandler((*organizerRequest).handleContactPage),
+		"POST /contacts/edit":    p.wrapHandler(withContactForm((*organizerRequest).handleSaveContact)),
+		"POST /contacts/delete":  p.wrapHandler(page.WithForm((*organizerRequest).handleDeleteContact)),
+		"POST /contacts/restore": p.wrapHandler(page.WithForm((*organizerRequest).handleRestoreContact)),
 		"GET /import":            p.wrapHandler((*organizerRequest).handleImportPage),
 		"POST /import/undo":      p.wrapHandler((*organizerRequest).handleUndoImport),
 		"POST /import":           p.wrapHandler((*organizerRequest).handleImport),
@@ -93,11 +100,15 @@ func (p *Pages) wrapHandler(fn func(*organizerRequest) error) page.Handler {
 			return err
 		}
 		or := &organizerRequest{Pages: p, Request: q, userFiles: files, query: q.R.URL.Query()}
-		if err = fn(or); errors.Is(err, errViewOnly) {
+		switch err := fn(or); {
+		case errors.Is(err, errViewOnly):
 			or.RedirectFlash(or.returnURL(), page.Flash{Text: or.Translate("event.view-only"), IsError: true})
-			return nil
+		case errors.Is(err, errBookViewOnly):
+			or.RedirectFlash("/contacts", page.Flash{Text: or.Translate("contact.view-only"), IsError: true})
+		default:
+			return err
 		}
-		return err
+		return nil
 	}
 }
 

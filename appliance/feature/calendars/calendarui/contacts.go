@@ -31,6 +31,7 @@ type contactsBody struct {
 	AddressBooks                collectionList
 	ExpandCards                 bool
 	IsIncomplete, HasNoContacts bool
+	IsFiltered                  bool // the page shows search results or a single contact
 }
 
 type letterLink struct {
@@ -41,6 +42,7 @@ type letterLink struct {
 type contactCard struct {
 	Name, Initial, Organisation, FileURL string
 	AddressBookTitle                     string
+	EditURL                              string // empty if the user can only view the contact
 	Details                              []contactDetail
 }
 
@@ -65,6 +67,13 @@ func (or *organizerRequest) handleContactsPage() error {
 	b.HasNoContacts = len(all) == 0 && !b.IsIncomplete
 	if b.Query != "" {
 		all = filterContacts(all, b.Query)
+	}
+	b.IsFiltered = b.Query != ""
+	if ref := or.requestedContact(); ref.ItemName != "" {
+		if i := slices.IndexFunc(all, func(c organizer.Contact) bool { return c.Ref() == ref }); i >= 0 {
+			all = all[i : i+1]
+			b.IsFiltered = true
+		}
 	}
 	from, _ := strconv.Atoi(params.Get("from")) // an invalid number selects the first page
 	from = max(0, min(from, len(all)-1))
@@ -150,10 +159,17 @@ func dialableNumber(number string) string {
 	return string(digits)
 }
 
+func (or *organizerRequest) contactName(contact organizer.Contact) string {
+	return cmp.Or(collation.DisplayName(contact.Card().Name), or.Translate("contacts.nameless"))
+}
+
 func (or *organizerRequest) newContactCard(contact organizer.Contact) contactCard {
 	c := contact.Card()
-	out := contactCard{Name: cmp.Or(collation.DisplayName(c.Name), or.Translate("contacts.nameless")), Initial: contact.Initial(), FileURL: or.filePageURL(contact.FilePath())}
+	out := contactCard{Name: or.contactName(contact), Initial: contact.Initial(), FileURL: or.filePageURL(contact.FilePath())}
 	out.AddressBookTitle = or.displayTitle(contact.AddressBookTitle())
+	if contact.CanEdit() {
+		out.EditURL = contactURL("/contacts/edit", contact.Ref())
+	}
 	if c.Organisation != c.Name {
 		out.Organisation = c.Organisation
 	}

@@ -20,7 +20,7 @@ func (or *organizerRequest) handleNewEventPage() error {
 		hour = min(now.Hour()+1, 22)
 	}
 	start := time.Date(day.Year(), day.Month(), day.Day(), hour, 0, 0, 0, day.Location())
-	v := newEventValues(ical.EventFields{Start: start, End: start.Add(time.Hour)}, organizer.DefaultCollectionName)
+	v := newEventValues(ical.EventFields{Start: start, End: start.Add(time.Hour)}, organizer.LastUsedCalendar(or.R.Context(), or.userFiles))
 	v["id"] = rand.Text()
 	return or.renderEventForm(or.NewFormWithValues(v), nil)
 }
@@ -37,13 +37,16 @@ func (or *organizerRequest) handleCreateEvent(form *page.Form) error {
 	if form.Failed() {
 		return or.renderEventForm(form, nil)
 	}
-	c, err := or.ensureCalendar(form.Values["calendar"])
+	c, err := or.ensureCollection(organizer.KindCalendar, form.Values["calendar"])
 	if err == nil {
 		err = or.Organizer.CreateEvent(or.R.Context(), c, newEventUID(form), f, opt)
 	}
 	if err != nil {
-		form.Error = or.ErrorMessage(err)
+		or.addSaveError(form, err)
 		return or.renderEventForm(form, nil)
+	}
+	if err := organizer.RememberCalendar(or.R.Context(), or.userFiles, c.Name); err != nil {
+		or.Logger.Warn("cannot remember the calendar of a new event", "err", err)
 	}
 	return or.RedirectWithMessage(or.calendarURL(f.Start), or.Translate("event.added"))
 }
@@ -57,19 +60,19 @@ func newEventUID(form *page.Form) string {
 // checkCalendarChoice adds an error to the form if it names a calendar that the form does not
 // offer. The calendar named current, which holds the event now, is always offered.
 func (or *organizerRequest) checkCalendarChoice(form *page.Form, current string) error {
-	options, err := or.calendarOptions(current)
+	options, err := or.destinationOptions(organizer.KindCalendar, current)
 	if err == nil && !hasOption(options, form.Values["calendar"]) {
 		form.AddError("calendar", "event.error.calendar")
 	}
 	return err
 }
 
-// ensureCalendar returns the named calendar. It creates the default calendar if necessary.
-func (or *organizerRequest) ensureCalendar(name string) (organizer.Collection, error) {
+// ensureCollection returns the named calendar or address book. It creates the default one if necessary.
+func (or *organizerRequest) ensureCollection(kind organizer.CollectionKind, name string) (organizer.Collection, error) {
 	if name == organizer.DefaultCollectionName {
-		if _, err := or.userFiles.EnsureFolder(or.R.Context(), space.Join("/"+string(organizer.KindCalendar), name)); err != nil {
+		if _, err := or.userFiles.EnsureFolder(or.R.Context(), space.Join("/"+string(kind), name)); err != nil {
 			return organizer.Collection{}, err
 		}
 	}
-	return or.Organizer.Collection(or.R.Context(), or.userFiles, organizer.KindCalendar, name)
+	return or.Organizer.Collection(or.R.Context(), or.userFiles, kind, name)
 }

@@ -3,6 +3,7 @@ package calendarui
 import (
 	"crypto/rand"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 
@@ -18,14 +19,30 @@ var errViewOnly = errors.New("calendarui: the calendar is view-only")
 // openEvent opens an event for editing. It returns [space.ErrNotFound] if there is none, and
 // errViewOnly if the user can only view its calendar. It never creates a calendar.
 func (or *organizerRequest) openEvent(ref organizer.EventRef) (*organizer.EditableEvent, error) {
-	c, err := or.findCollection(organizer.KindCalendar, ref.CalendarName)
-	if err != nil {
+	if err := or.checkCanEdit(ref.CalendarName); err != nil {
 		return nil, err
 	}
-	if !c.CanEdit() && !c.IsUnavailable { // OpenEvent reports why a calendar is unavailable
-		return nil, errViewOnly
-	}
 	return or.Organizer.OpenEvent(or.R.Context(), or.userFiles, ref, or.editOptions())
+}
+
+// checkCanEdit returns [space.ErrNotFound] if the user has no such calendar, and errViewOnly if they
+// can only view it.
+func (or *organizerRequest) checkCanEdit(calendar string) error {
+	c, err := or.findCollection(organizer.KindCalendar, calendar)
+	if err == nil && !c.CanEdit() && !c.IsUnavailable { // opening an event reports why a calendar is unavailable
+		return errViewOnly
+	}
+	return err
+}
+
+// openShownVersion opens the version of the event that an outdated form has shown. See
+// [organizer.Organizer.OpenEventVersion].
+func (or *organizerRequest) openShownVersion(form *page.Form) (*organizer.EditableEvent, error) {
+	ref := or.requestedEvent()
+	if err := or.checkCanEdit(ref.CalendarName); err != nil {
+		return nil, err
+	}
+	return or.Organizer.OpenEventVersion(or.R.Context(), or.userFiles, ref, form.Get("etag"), or.editOptions())
 }
 
 func storedEventValues(e *organizer.EditableEvent) eventValues {
@@ -38,8 +55,11 @@ func setFormVersion(form *page.Form, e *organizer.EditableEvent) {
 }
 
 func chosenOccurrenceScope(form *page.Form) ical.EditScope {
-	if form.Get("scope") == "all" {
+	switch form.Get("scope") {
+	case "all":
 		return ical.AllOccurrences
+	case "following":
+		return ical.ThisAndFollowing
 	}
 	return ical.ThisOccurrence
 }
@@ -73,18 +93,24 @@ func (or *organizerRequest) handleSaveEvent(form *page.Form) error {
 	if form.Failed() {
 		return or.renderEventForm(form, e)
 	}
-	if _, err := or.ensureCalendar(form.Values["calendar"]); err != nil {
+	if _, err := or.ensureCollection(organizer.KindCalendar, form.Values["calendar"]); err != nil {
 		return err
 	}
-	switch err := e.Save(or.R.Context(), f, chosenOccurrenceScope(form), form.Values["calendar"]); {
+	switch change, err := e.Save(or.R.Context(), f, chosenOccurrenceScope(form), form.Values["calendar"]); {
 	case err == nil:
-		return or.redirectSaved(form)
+		return or.redirectSaved(form, change)
+	case errors.Is(err, organizer.ErrSplitIncomplete):
+		form.Error = or.Translate("event.error.incomplete") + " " + or.ErrorMessage(err)
 	case errors.Is(err, space.ErrPrecondition), errors.Is(err, space.ErrNotFound):
 		return or.handleOutdatedForm(form)
 	default:
 		or.addSaveError(form, err)
 	}
-	if e, err = or.openEvent(e.Ref); err != nil { // the failed change may have modified e
+	e, err = or.openEvent(e.Ref) // the failed change may have modified e
+	if errors.Is(err, space.ErrNotFound) {
+		return or.handleOutdatedForm(form)
+	}
+	if err != nil {
 		return err
 	}
 	return or.renderEventForm(form, e)
@@ -97,6 +123,10 @@ func (or *organizerRequest) addSaveError(form *page.Form, err error) {
 		form.Error = or.Translate("event.error.series")
 	case errors.Is(err, ical.ErrStartFixedByRecurrenceRule):
 		form.Error = or.Translate("event.error.rule")
+	case errors.Is(err, ical.ErrCannotSplit):
+		form.Error = or.Translate("event.error.split")
+	case errors.Is(err, ical.ErrEndBeforeStart):
+		form.AddError("repeat-until", "event.error.repeat-end")
 	case isDuplicate, errors.Is(err, space.ErrExists):
 		form.AddError("calendar", "event.error.duplicate")
 	case errors.Is(err, organizer.ReasonTooLarge):
@@ -106,21 +136,47 @@ func (or *organizerRequest) addSaveError(form *page.Form, err error) {
 	}
 }
 
-func (or *organizerRequest) redirectSaved(form *page.Form) error {
+func (or *organizerRequest) redirectSaved(form *page.Form, change organizer.EventChange) error {
 	to := or.returnURL()
 	if day, ok := parseDay(form.Get("start-date"), or.userTimeZone()); ok {
 		to = or.calendarURL(day)
 	}
-	return or.RedirectWithMessage(to, or.Translate("event.saved"))
+	or.RedirectFlash(to, or.reportChange(or.Translate("event.saved"), change))
+	return nil
+}
+
+// findRepeatedSave returns the change that an earlier submission of an outdated form has made, if the
+// event is still as that submission has left it.
+func (or *organizerRequest) findRepeatedSave(form *page.Form) (change organizer.EventChange, ok bool) {
+	e, err := or.openShownVersion(form)
+	if err != nil {
+		return change, false
+	}
+	trial := or.NewFormWithValues(maps.Clone(form.Values))
+	f := readEventForm(trial, e.EventFields(), storedEventValues(e), or.userTimeZone())
+	if trial.Failed() {
+		return change, false
+	}
+	change, err = e.Save(or.R.Context(), f, chosenOccurrenceScope(form), form.Values["calendar"])
+	return change, err == nil
 }
 
 // handleOutdatedForm answers a form whose event has changed since the form was shown. It writes
 // nothing. If the change was an earlier submission of the same form, it reports success. Otherwise
 // it shows the form again with the user's changes on top of the current version.
 func (or *organizerRequest) handleOutdatedForm(form *page.Form) error {
+	if change, ok := or.findRepeatedSave(form); ok {
+		return or.redirectSaved(form, change)
+	}
 	typed, ref := eventValues(form.Values), or.requestedEvent()
 	e, err := or.openEvent(ref)
-	if errors.Is(err, space.ErrNotFound) || chosenOccurrenceScope(form) == ical.AllOccurrences { // the occurrence may have a new ID
+	if errors.Is(err, space.ErrNotFound) && chosenOccurrenceScope(form) == ical.ThisAndFollowing { // an earlier submission has split the series
+		following := organizer.EventRef{CalendarName: typed["calendar"], ItemName: organizer.FollowingItemName(ref, form.Get("etag"))}
+		if found := or.findOccurrence(following, typed["start-date"]); found != nil {
+			e, err = found, nil
+		}
+	}
+	if errors.Is(err, space.ErrNotFound) || chosenOccurrenceScope(form) != ical.ThisOccurrence { // the occurrence may have a new ID
 		if moved := or.findOccurrence(organizer.EventRef{CalendarName: typed["calendar"], ItemName: ref.ItemName}, typed["start-date"]); moved != nil &&
 			(err != nil || slices.Equal(storedEventValues(moved).partHashes(), typed.partHashes())) {
 			e, err = moved, nil
@@ -133,9 +189,10 @@ func (or *organizerRequest) handleOutdatedForm(form *page.Form) error {
 		return err
 	}
 	stored := storedEventValues(e)
+	typed.keepRepeatEnd(stored)
 	conflicts := or.mergeStoredValues(typed, stored)
 	if slices.Equal(typed.partHashes(), stored.partHashes()) {
-		return or.redirectSaved(form)
+		return or.redirectSaved(form, organizer.EventChange{})
 	}
 	setFormVersion(form, e)
 	form.Error = or.Translate("event.conflict")

@@ -15,11 +15,12 @@ import (
 
 // eventFormBody is the template data of the form that adds or edits an event.
 type eventFormBody struct {
+	selectBuilder
 	Action, CancelURL    string
 	DeleteURL            string // empty for a new event
 	TimeZone             string
 	TimeZoneLabel        string
-	AsksWhichOccurrences bool   // the user chooses between this event and all events
+	AsksWhichOccurrences bool   // the user chooses to which events of a series a change applies
 	LongNotesPreview     string // the beginning of notes that are too long to edit here
 	// Conflicts are the values that an app has saved for parts that the user has changed too.
 	Conflicts []option
@@ -27,6 +28,8 @@ type eventFormBody struct {
 	Doubts []string
 	// Repeats is empty if the event cannot repeat.
 	Calendars, RepeatOptions, ReminderOptions, AllDayReminderOptions []option
+	// RepeatEndOptions is empty if the end of the series cannot be changed.
+	RepeatEndOptions []option
 }
 
 // option is an entry of a select element.
@@ -38,8 +41,11 @@ type eventSelect struct {
 	Options []option
 }
 
+// selectBuilder gives the template data of a form the method Select.
+type selectBuilder struct{}
+
 // Select combines a field with its options for the template.
-func (eventFormBody) Select(f page.Field, options []option) eventSelect {
+func (selectBuilder) Select(f page.Field, options []option) eventSelect {
 	return eventSelect{f, options}
 }
 
@@ -92,17 +98,20 @@ func (or *organizerRequest) renderEventForm(form *page.Form, e *organizer.Editab
 	if e == nil || e.CanEditRecurrence() {
 		b.RepeatOptions = or.repeatOptions(stored.Repeat)
 	}
-	if b.Calendars, err = or.calendarOptions(calendar); err != nil {
+	if e == nil || e.CanEditRepeatEnd() {
+		b.RepeatEndOptions = []option{{"", or.Translate("event.repeat.never")}, {repeatEndsOnDate, or.Translate("event.repeat-end.date")}}
+	}
+	if b.Calendars, err = or.destinationOptions(organizer.KindCalendar, calendar); err != nil {
 		return err
 	}
 	return or.Render("event", page.Page{Title: title, ActiveTab: "more", ExtraStylesheet: stylesheet, Form: form, Body: b})
 }
 
-// calendarOptions returns the calendars to which the user can add events, and the one named current.
-// Private calendars come first, and the others are marked as shared. If there is no private one, it
-// offers the default calendar, which the first event creates.
-func (or *organizerRequest) calendarOptions(current string) ([]option, error) {
-	all, err := or.listCollections(organizer.KindCalendar)
+// destinationOptions returns the collections to which the user can add events or contacts, and the one
+// named current. Private ones come first, and the others are marked as shared. If there is no private
+// one, it offers the default collection, which the first item creates.
+func (or *organizerRequest) destinationOptions(kind organizer.CollectionKind, current string) ([]option, error) {
+	all, err := or.listCollections(kind)
 	var private, shared []option
 	for _, c := range all {
 		switch title := or.displayTitle(c.Title); {
@@ -185,6 +194,11 @@ func (or *organizerRequest) describePart(v eventValues, part string) string {
 	switch minutes, err := strconv.Atoi(text); {
 	case part == "repeat":
 		return or.Translate(repeatLabelKeys[ical.Repeat(strings.ToUpper(text))])
+	case part == "repeat-end" && text == "":
+		return or.Translate("event.repeat.never")
+	case part == "repeat-end":
+		day, _ := parseDay(v["repeat-until"], time.UTC) // the value comes from a stored event
+		return or.Translator.FormatLongDate(day)
 	case part == "reminder" && err == nil:
 		return or.formatReminder(minutes, v.isAllDay())
 	case part == "start-date":

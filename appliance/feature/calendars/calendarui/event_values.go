@@ -39,7 +39,11 @@ var eventParts = []eventPart{
 	{"event.calendar", []string{"calendar"}},
 	{"event.location", []string{"location"}},
 	{"event.notes", []string{"notes"}},
+	{"event.repeat-end", []string{"repeat-end", "repeat-until"}},
 }
+
+// repeatEndsOnDate is the choice of "End repeat" for which the input "repeat-until" applies.
+const repeatEndsOnDate = "date"
 
 // The reminders that the form offers, in minutes before the start. An all-day event starts at
 // midnight, and its reminders are at 09:00.
@@ -63,6 +67,10 @@ func newEventValues(f ical.EventFields, calendar string) eventValues {
 	}
 	if f.IsAllDay { // the form shows the last day, and times in case the user turns "all day" off
 		v["all-day"], v["end-date"], v["start-time"], v["end-time"] = "yes", startOfDay(f.End, -1).Format(time.DateOnly), "09:00", "10:00"
+	}
+	if !f.RepeatUntil.IsZero() {
+		v["repeat-end"] = repeatEndsOnDate
+		v["repeat-until"] = f.RepeatUntil.Format(time.DateOnly)
 	}
 	if f.Reminder.IsSet {
 		v["reminder"], v["day-reminder"] = "15", strconv.Itoa(allDayReminders[1])
@@ -91,6 +99,10 @@ func (v eventValues) normalizedValue(part string) string {
 		return v["start-date"] + " " + v["start-time"] + " – " + v["end-date"] + " " + v["end-time"]
 	case part == "reminder":
 		return v[v.reminderInputName()]
+	case part == "repeat-end" && (v["repeat"] == "" || v["repeat-end"] == ""):
+		return ""
+	case part == "repeat-end":
+		return v["repeat-end"] + " " + v["repeat-until"]
 	}
 	return strings.TrimSpace(strings.ToValidUTF8(strings.ReplaceAll(v[part], "\r\n", "\n"), ""))
 }
@@ -109,6 +121,7 @@ func (v eventValues) partHashes() (all []string) {
 // was rendered with. Times are read in loc. It adds an error to the form for each invalid input.
 func readEventForm(form *page.Form, old ical.EventFields, shown eventValues, loc *time.Location) ical.EventFields {
 	v, f := eventValues(form.Values), old
+	v.keepRepeatEnd(shown)
 	changed := func(part string) bool { return v.normalizedValue(part) != shown.normalizedValue(part) }
 	for _, t := range []struct {
 		name  string
@@ -131,10 +144,40 @@ func readEventForm(form *page.Form, old ical.EventFields, shown eventValues, loc
 			form.AddError("repeat", "event.error.choice")
 		}
 	}
+	if changed("repeat-end") {
+		f.RepeatUntil = readRepeatUntil(form)
+	}
 	if changed("reminder") {
 		f.Reminder = readReminder(form)
 	}
 	return f
+}
+
+// keepRepeatEnd completes a form without "End repeat", so that the series keeps its end. The form of
+// an earlier release has none, and shows a series that ends as a custom one.
+func (v eventValues) keepRepeatEnd(shown eventValues) {
+	if _, isSent := v["repeat-end"]; isSent || shown["repeat-end"] == "" {
+		return
+	}
+	if v["repeat"] == strings.ToLower(string(ical.RepeatCustom)) {
+		v["repeat"] = shown["repeat"]
+	}
+	if v["repeat"] == shown["repeat"] {
+		v["repeat-end"] = shown["repeat-end"]
+		v["repeat-until"] = shown["repeat-until"]
+	}
+}
+
+// readRepeatUntil returns the value for [ical.EventFields.RepeatUntil].
+func readRepeatUntil(form *page.Form) time.Time {
+	if eventValues(form.Values).normalizedValue("repeat-end") == "" {
+		return time.Time{}
+	}
+	day, ok := parseDay(form.Get("repeat-until"), time.UTC)
+	if !ok || day.Year() < minEventYear || day.Year() > maxEventYear {
+		form.AddError("repeat-until", "event.error.date", "min", strconv.Itoa(minEventYear), "max", strconv.Itoa(maxEventYear))
+	}
+	return day
 }
 
 var repeatChoices = []ical.Repeat{ical.RepeatNever, ical.RepeatDaily, ical.RepeatWeekly, ical.RepeatMonthly, ical.RepeatYearly}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/i18n"
 )
 
@@ -68,7 +67,7 @@ func (or *organizerRequest) formatDay(day time.Time) string {
 	return or.Translate("calendar.day", "weekday", i18n.Capitalize(or.Translate(fmt.Sprint("weekday.", int(day.Weekday())))), "date", or.Translator.FormatDate(day))
 }
 
-func (or *organizerRequest) newMonthCell(day, selected, now time.Time, all []organizer.Occurrence) monthCell {
+func (or *organizerRequest) newMonthCell(day, selected, now time.Time, all []agendaEntry) monthCell {
 	events := occurrencesOn(day, all)
 	shown := events[:min(len(events), maxEventsPerCell)]
 	c := monthCell{

@@ -20,6 +20,12 @@ type Contact struct {
 // Card returns the details of the contact. They are shared and must not be modified.
 func (c Contact) Card() *vcard.Card { return c.item.summary.card }
 
+// Ref identifies the contact.
+func (c Contact) Ref() ContactRef { return ContactRef{c.book.Name, c.item.Name} }
+
+// CanEdit reports whether the user may change the contact.
+func (c Contact) CanEdit() bool { return c.book.CanEdit() }
+
 // Initial returns the letter under which the contact is indexed; see [indexLetter].
 func (c Contact) Initial() string { return c.item.initial }
 

@@ -33,13 +33,17 @@ type EditableEvent struct {
 	files      *space.FS
 	collection Collection
 	content    *contentline.Component
+	isOutdated bool // see [Organizer.OpenEventVersion]
 }
 
 // CreateEvent adds an event to a calendar. If the calendar already has the event with this UID,
 // CreateEvent leaves it unchanged and succeeds, so that a request can be repeated.
 func (o *Organizer) CreateEvent(ctx context.Context, c Collection, uid string, f ical.EventFields, opt ical.EditOptions) error {
-	content := ical.NewEvent(uid, f, &o.timeZoneCache, opt).Bytes()
-	_, err := o.Put(ctx, c.Files, c, uid+KindCalendar.FileExtension(), content, Preconditions{IfNoneMatch: []string{"*"}})
+	content, err := ical.NewEvent(uid, f, &o.timeZoneCache, opt)
+	if err != nil {
+		return err
+	}
+	_, err = o.Put(ctx, c.Files, c, uid+KindCalendar.FileExtension(), content.Bytes(), Preconditions{IfNoneMatch: []string{"*"}})
 	return ignoreError(err, space.ErrPrecondition)
 }
 
@@ -51,6 +55,26 @@ func (o *Organizer) OpenEvent(ctx context.Context, files *space.FS, ref EventRef
 		return nil, err
 	}
 	e, err := o.readEvent(ctx, files, c, ref)
+	if err != nil {
+		return nil, err
+	}
+	if e.Editor, err = ical.NewEditor(e.content, ref.OccurrenceID, &o.timeZoneCache, opt); err != nil {
+		return nil, errors.Join(space.ErrNotFound, err)
+	}
+	return e, nil
+}
+
+// OpenEventVersion opens an earlier version of an event, in order to recognise a repeated request. A
+// change to it writes nothing. It succeeds if the event already is as the change would leave it.
+func (o *Organizer) OpenEventVersion(ctx context.Context, files *space.FS, ref EventRef, etag string, opt ical.EditOptions) (*EditableEvent, error) {
+	e, err := o.readEventByName(ctx, files, ref.CalendarName, ref.ItemName)
+	if err != nil {
+		return nil, err
+	}
+	e.Ref = ref
+	e.ETag = etag
+	e.isOutdated = true
+	e.content, err = readVersionByETag(ctx, e.collection.Files, KindCalendar, space.Join(e.collection.Path, ref.ItemName), etag)
 	if err != nil {
 		return nil, err
 	}
@@ -76,27 +100,55 @@ func (o *Organizer) readEvent(ctx context.Context, files *space.FS, c Collection
 	return &EditableEvent{Ref: ref, ETag: it.ETag(), organizer: o, files: files, collection: c, content: content}, nil
 }
 
-// Save changes the event to f and moves it to the named calendar. Only a whole series can move to
-// another calendar; otherwise the error is [ical.ErrSeriesOnly].
-func (e *EditableEvent) Save(ctx context.Context, f ical.EventFields, scope ical.EditScope, calendar string) error {
+// Save changes the event to f and moves it to the named calendar. A single occurrence cannot move to
+// another calendar; the error is then [ical.ErrSeriesOnly].
+func (e *EditableEvent) Save(ctx context.Context, f ical.EventFields, scope ical.EditScope, calendar string) (EventChange, error) {
 	moves, changes := calendar != e.Ref.CalendarName, f != e.EventFields()
-	if moves && e.OffersScopeChoice() && scope != ical.AllOccurrences {
-		return ical.ErrSeriesOnly
+	switch {
+	case moves && e.OffersScopeChoice() && scope == ical.ThisOccurrence:
+		return EventChange{}, ical.ErrSeriesOnly
+	case e.isOutdated && (moves || !changes):
+		return EventChange{}, space.ErrPrecondition
+	case !moves && !changes:
+		return EventChange{}, nil
 	}
-	if changes {
-		if err := e.Update(f, scope); err != nil {
-			return err
-		}
+	change := EventChange{PreviousCalendar: e.Ref.CalendarName, PreviousETag: e.ETag, RemovedPast: e.PastRemovedByUpdate(f, scope)}
+	following, err := e.update(f, scope, moves)
+	if err != nil {
+		return EventChange{}, err
+	}
+	if following != nil {
+		change.Added, err = e.storeSplit(ctx, following, calendar)
+		change.Changed = e.version()
+		return change, err
 	}
 	if moves {
 		if err := e.moveTo(ctx, calendar); err != nil {
-			return err
+			return EventChange{}, err
 		}
+		change.PreviousETag = e.ETag
 	}
-	if !changes {
-		return nil
+	if changes {
+		err = e.write(ctx)
 	}
-	return e.write(ctx)
+	change.Changed = e.version()
+	return change, err
+}
+
+// update applies f to the content. It returns the series that the change splits off, if any.
+func (e *EditableEvent) update(f ical.EventFields, scope ical.EditScope, moves bool) (following *contentline.Component, err error) {
+	isFollowing := scope == ical.ThisAndFollowing && e.OffersScopeChoice()
+	if isFollowing && (moves || !e.ChangesOnlyRepeatEnd(f)) {
+		return e.UpdateFollowing(f, followingUID(e.Ref, e.ETag))
+	}
+	if f == e.EventFields() {
+		return nil, nil
+	}
+	return nil, e.Update(f, scope)
+}
+
+func (e *EditableEvent) version() ItemVersion {
+	return ItemVersion{e.Ref.CalendarName, e.Ref.ItemName, e.ETag}
 }
 
 func (e *EditableEvent) moveTo(ctx context.Context, calendar string) error {
@@ -113,19 +165,45 @@ func (e *EditableEvent) moveTo(ctx context.Context, calendar string) error {
 	return err
 }
 
+// write stores the content, and sets e.ETag to its version. It also succeeds if another request, such
+// as that of a double click, has just stored the same content.
 func (e *EditableEvent) write(ctx context.Context) error {
-	_, err := e.organizer.Put(ctx, e.collection.Files, e.collection, e.Ref.ItemName, e.content.Bytes(), Preconditions{IfMatch: []string{e.ETag}})
+	if !e.isOutdated {
+		written, err := e.organizer.Put(ctx, e.collection.Files, e.collection, e.Ref.ItemName, e.content.Bytes(), Preconditions{IfMatch: []string{e.ETag}})
+		if err == nil {
+			e.ETag = written.Info.ETag()
+		}
+		if !errors.Is(err, space.ErrPrecondition) {
+			return err
+		}
+	}
+	etag, err := e.organizer.findSameEvent(ctx, e.collection, e.Ref.ItemName, e.content)
+	if err == nil {
+		e.ETag = etag
+	}
 	return err
 }
 
-// Delete deletes the occurrence or the whole event. [Organizer.RestoreEvent] undoes it.
-func (e *EditableEvent) Delete(ctx context.Context, scope ical.EditScope) error {
-	if e.DeletesWholeEvent(scope) {
-		_, err := e.organizer.Remove(ctx, e.collection.Files, e.collection, e.Ref.ItemName, []string{e.ETag})
-		return err
+// Delete deletes the occurrence, it and the following ones, or the whole event. If the result has a
+// changed item, [Organizer.UndoEventChange] undoes the deletion, and otherwise [Organizer.RestoreEvent].
+func (e *EditableEvent) Delete(ctx context.Context, scope ical.EditScope) (change EventChange, err error) {
+	change.RemovedPast = e.PastRemovedByDelete(scope)
+	switch {
+	case e.DeletesWholeEvent(scope):
+		_, err = e.organizer.Remove(ctx, e.collection.Files, e.collection, e.Ref.ItemName, []string{e.ETag})
+		return change, err
+	case scope != ical.ThisAndFollowing || !e.OffersScopeChoice():
+		e.DeleteOccurrence()
+		return change, e.write(ctx)
 	}
-	e.DeleteOccurrence()
-	return e.write(ctx)
+	if err := e.DeleteFollowing(); err != nil {
+		return change, err
+	}
+	change.PreviousCalendar = e.Ref.CalendarName
+	change.PreviousETag = e.ETag
+	err = e.write(ctx)
+	change.Changed = e.version()
+	return change, err
 }
 
 // RestoreEvent undoes the deletion of an event or occurrence, given the ETag that the event had
@@ -173,7 +251,7 @@ func (o *Organizer) findDeletedEvent(ctx context.Context, files *space.FS, ref E
 	if err != nil {
 		return trashed, nil, err
 	}
-	before, err := readVersionByETag(ctx, c.Files, path, etag)
+	before, err := readVersionByETag(ctx, c.Files, KindCalendar, path, etag)
 	if err != nil {
 		return trashed, nil, err
 	}
@@ -184,7 +262,7 @@ func (o *Organizer) findDeletedEvent(ctx context.Context, files *space.FS, ref E
 	return trashed, restored, nil
 }
 
-func readVersionByETag(ctx context.Context, files *space.FS, path, etag string) (*contentline.Component, error) {
+func readVersionByETag(ctx context.Context, files *space.FS, kind CollectionKind, path, etag string) (*contentline.Component, error) {
 	history, err := files.Versions(ctx, path)
 	if err != nil {
 		return nil, err
@@ -193,7 +271,7 @@ func readVersionByETag(ctx context.Context, files *space.FS, path, etag string) 
 	if i < 0 {
 		return nil, space.ErrNotFound
 	}
-	return readVersion(ctx, files, KindCalendar, history[i])
+	return readVersion(ctx, files, kind, history[i])
 }
 
 // findInTrash returns the recently deleted file that had the given path and ETag.

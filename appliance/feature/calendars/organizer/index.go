@@ -29,6 +29,7 @@ type folderIndex struct {
 
 	items      []*indexedItem // in the order of [space.FS.List]
 	contacts   []*indexedItem // without groups, sorted by [compareContacts]
+	birthdays  []*indexedItem // the contacts that have one, sorted by [compareBirthdays]
 	duplicates [][]Item       // see [groupDuplicates]
 	unread     []space.Info   // the items whose content was unavailable
 	memorySize int
@@ -166,22 +167,27 @@ func (x *folderIndex) changesUntil(ctx context.Context, files *space.FS, dir spa
 // items, which must be in the order of a listing. The names must include those of x.unread.
 func (x *folderIndex) replaceItems(names map[string]bool, added []Item) *folderIndex {
 	next := &folderIndex{views: map[bool]*folderView{}}
-	var items, contacts []*indexedItem
+	var items, contacts, birthdays []*indexedItem
 	for _, item := range added {
 		it := newIndexedItem(item)
 		items = append(items, it)
 		if it.isContact() {
 			contacts = append(contacts, it)
 		}
+		if it.birthdayKey() != 0 {
+			birthdays = append(birthdays, it)
+		}
 		if it.summary == nil {
 			next.unread = append(next.unread, it.Info)
 		}
 	}
 	slices.SortFunc(contacts, compareContacts)
+	slices.SortFunc(birthdays, compareBirthdays)
 	removed := x.findItems(names)
 	next.memorySize = x.memorySize + memorySizeOf(items) - memorySizeOf(removed)
 	next.items = replaceSorted(x.items, removed, items, compareListKeys)
 	next.contacts = replaceSorted(x.contacts, removed, contacts, compareContacts)
+	next.birthdays = replaceSorted(x.birthdays, removed, birthdays, compareBirthdays)
 	next.duplicates = findDuplicates(next.items, items, x.duplicates)
 	return next
 }

@@ -29,7 +29,8 @@ func randomItem(r *rand.Rand, kind organizer.CollectionKind) string {
 	if kind == organizer.KindAddressBook {
 		name := []string{"Ann", "ann", "Änne", "Bob 2", "Bob 10", "Zoë"}[r.IntN(6)]
 		uid = strings.TrimPrefix(uid, "1")
-		return fmt.Sprintf("BEGIN:VCARD\nVERSION:3.0\nUID:%s\nFN:%s\nTEL:%d\nEND:VCARD\n", uid, name, r.IntN(1000))
+		number := r.IntN(1000)
+		return fmt.Sprintf("BEGIN:VCARD\nVERSION:3.0\nUID:%s\nFN:%s\nTEL:%d\nBDAY:--030%d\nEND:VCARD\n", uid, name, number, number%4)
 	}
 	line := []string{"CLASS:PRIVATE", "RRULE:FREQ=WEEKLY;COUNT=6", "DURATION:P40D", "LOCATION:Home"}[r.IntN(4)]
 	return strings.Replace(eventWithLine(uid, "Event "+uid, line), "202603", fmt.Sprint(202601+r.IntN(5)), 1)
@@ -118,6 +119,7 @@ func (e *testEnv) compareWithRebuild(kind organizer.CollectionKind, clients map[
 	rebuilt.Circle = e.Circle
 	assertEqual(e.t, e.agendaLines(), rebuilt.agendaLines()) // this also merges the conflicts
 	assertEqual(e.t, e.contactLines(), rebuilt.contactLines())
+	assertEqual(e.t, e.birthdayLines(), rebuilt.birthdayLines())
 	for _, c := range must(e.ListCollections(e.t.Context(), e.files, kind)) {
 		key := fmt.Sprint(e.files.Account(), c.Name)
 		if clients[key] == nil {

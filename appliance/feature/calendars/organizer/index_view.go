@@ -13,8 +13,8 @@ import (
 // folderView is the part of a [folderIndex] that is listed: the newest file of each UID, and possibly
 // no private items. Its slices are shared and must not be modified.
 type folderView struct {
-	items, contacts []*indexedItem
-	isIncomplete    bool // the content of some items is unavailable
+	items, contacts, birthdays []*indexedItem
+	isIncomplete               bool // the content of some items is unavailable
 
 	mu   sync.Mutex // guards tags
 	tags viewTags   // for the latest ETag of the folder that a request had
@@ -54,11 +54,12 @@ func (x *folderIndex) view(c Collection) *folderView {
 			older[it.Name] = true
 		}
 	}
-	v := &folderView{items: x.items, contacts: x.contacts, isIncomplete: len(x.unread) > 0}
+	v := &folderView{items: x.items, contacts: x.contacts, birthdays: x.birthdays, isIncomplete: len(x.unread) > 0}
 	if len(older) > 0 || c.hidesPrivateItems() {
 		isUnlisted := func(it *indexedItem) bool { return older[it.Name] || c.hides(it.Item) }
 		v.items = slices.DeleteFunc(slices.Clone(x.items), isUnlisted)
 		v.contacts = slices.DeleteFunc(slices.Clone(x.contacts), isUnlisted)
+		v.birthdays = slices.DeleteFunc(slices.Clone(x.birthdays), isUnlisted)
 	}
 	x.views[c.hidesPrivateItems()] = v
 	return v

@@ -5,8 +5,8 @@
 // to the other houses.
 //
 // The web pages call [Organizer.Collections], [Organizer.Agenda] and [Organizer.Contacts], edit
-// events through [Organizer.OpenEvent], and pass uploaded files to [Organizer.Import]. Clients reach
-// [Organizer.Items] and [Organizer.Put] through package caldav.
+// through [Organizer.OpenEvent] and [Organizer.OpenContact], and pass uploaded files to
+// [Organizer.Import]. Clients reach [Organizer.Items] and [Organizer.Put] through package caldav.
 //
 // A collection can be shared with other users, and then stays in its owner's space. Methods that
 // take a space and a [Collection] to read or write items must be given [Collection.Files].

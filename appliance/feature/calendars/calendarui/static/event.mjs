@@ -17,9 +17,15 @@ const moveEnd = () => {
 inputs["start-date"].addEventListener("change", moveEnd);
 inputs["start-time"].addEventListener("change", moveEnd);
 
-// The repeat rule and the calendar belong to the whole series.
+// The repeat rule and the calendar cannot change for a single event. Suggest the choice that leaves
+// the past alone.
 for (const name of ["repeat", "calendar"]) {
   inputs[name]?.addEventListener("change", () => {
-    if (inputs.scope) inputs.scope.value = "all";
+    if (inputs.scope?.value === "this") inputs.scope.value = "following";
   });
 }
+
+// Suggest to end the series with the event that is shown.
+inputs["repeat-end"]?.addEventListener("change", () => {
+  inputs["repeat-until"].value ||= inputs["start-date"].value;
+});

@@ -19,6 +19,11 @@ var (
 	// ErrStartFixedByRecurrenceRule means that a series cannot be moved, because its recurrence rule names the
 	// days or times on which it occurs.
 	ErrStartFixedByRecurrenceRule = errors.New("ical: the recurrence rule determines the start")
+	// ErrEndBeforeStart means that a series would end before the occurrence that a change applies to.
+	ErrEndBeforeStart = errors.New("ical: the series ends before it starts")
+	// ErrCannotSplit means that two series cannot have the same occurrences as the one that they
+	// would replace.
+	ErrCannotSplit = errors.New("ical: the series cannot be split")
 )
 
 // EventFields are the parts of an event that an [Editor] reads and writes.
@@ -30,7 +35,10 @@ type EventFields struct {
 	Start, End time.Time
 	IsAllDay   bool
 	Repeat     Repeat
-	Reminder   Reminder
+	// RepeatUntil is the last day on which the series may occur in the viewer's zone, as a midnight
+	// in UTC. It is zero if the event repeats for ever or not at all.
+	RepeatUntil time.Time
+	Reminder    Reminder
 }
 
 func (f EventFields) hasSameTimes(other EventFields) bool {
@@ -44,6 +52,7 @@ type EditScope int
 const (
 	ThisOccurrence EditScope = iota
 	AllOccurrences
+	ThisAndFollowing
 )
 
 // EditOptions holds the circumstances of an edit. All fields are required.
@@ -73,10 +82,12 @@ type Editor struct {
 	original    *Event // the event before the change
 	occurrence  Occurrence
 	isRecurring bool // the event has a recurrence rule or additional dates
+	// beginsAtSelection keeps a new frequency from adding occurrences before the selected one.
+	beginsAtSelection bool
 }
 
-// NewEvent returns a VCALENDAR with one new event.
-func NewEvent(uid string, f EventFields, zones *ZoneCache, opt EditOptions) *contentline.Component {
+// NewEvent returns a VCALENDAR with one new event. The error is [ErrEndBeforeStart].
+func NewEvent(uid string, f EventFields, zones *ZoneCache, opt EditOptions) (*contentline.Component, error) {
 	p := &contentline.Component{Name: "VEVENT"}
 	calendar := &contentline.Component{Name: "VCALENDAR", Children: []*contentline.Component{p}}
 	calendar.SetProperty("VERSION", "2.0")
@@ -88,7 +99,10 @@ func NewEvent(uid string, f EventFields, zones *ZoneCache, opt EditOptions) *con
 	setDetails(p, EventFields{}, f)
 	setRepeat(p, f.Repeat)
 	e.stampRevision(p, 0)
-	return calendar
+	if f.Repeat == RepeatNever {
+		return calendar, nil
+	}
+	return calendar, e.setRepeatUntil(f.RepeatUntil)
 }
 
 // NewEditor returns an editor that modifies calendar in place. The argument id is an
@@ -174,39 +188,76 @@ func (e *Editor) EventFields() EventFields {
 	f.Start, f.End, f.IsAllDay = e.occurrence.Start, e.occurrence.End, e.occurrence.AllDay
 	if e.isRecurring {
 		f.Repeat = e.readRepeat()
+		f.RepeatUntil = e.readRepeatUntil()
 	}
 	return f
 }
 
+// ChangesOnlyRepeatEnd reports whether f differs from the occurrence in nothing but the end of its
+// series. Such a change has the same result with every scope.
+func (e *Editor) ChangesOnlyRepeatEnd(f EventFields) bool {
+	old := e.EventFields()
+	isNewEnd := !f.RepeatUntil.Equal(old.RepeatUntil)
+	f.RepeatUntil = old.RepeatUntil
+	return isNewEnd && f == old
+}
+
 // Update changes the occurrence or its series to the values in f, and raises the SEQUENCE of the
-// components that change. It returns [ErrSeriesOnly] or [ErrStartFixedByRecurrenceRule] if it cannot.
+// components that change. A new end always applies to the series. For the scope [ThisAndFollowing],
+// see [Editor.UpdateFollowing].
+//
+// The errors are [ErrSeriesOnly], [ErrStartFixedByRecurrenceRule] and [ErrEndBeforeStart].
 func (e *Editor) Update(f EventFields, scope EditScope) error {
 	old := e.EventFields()
-	isSeries := e.isRecurring && (scope == AllOccurrences || !e.OffersScopeChoice())
+	if !e.OffersScopeChoice() || e.ChangesOnlyRepeatEnd(f) {
+		scope = AllOccurrences
+	}
+	isSeries := e.isRecurring && scope == AllOccurrences
 	if f.Repeat != old.Repeat && !isSeries && (e.isRecurring || !e.CanEditRecurrence()) {
 		return ErrSeriesOnly
 	}
+	setsEnd := f.Repeat != old.Repeat || !f.RepeatUntil.Equal(old.RepeatUntil)
 	return e.stampChanges(func() error {
-		switch {
-		case isSeries && f.Repeat != RepeatNever:
-			return e.updateSeries(old, f)
-		case isSeries:
-			e.keepOnlySelectedOccurrence()
-		case e.isRecurring && e.selectedComponent == e.main:
-			e.selectedComponent = e.addException()
-		default:
-			e.detachFromFuture()
+		if err := e.updateFields(old, f, isSeries); err != nil {
+			return err
 		}
-		setDetails(e.selectedComponent, old, f)
-		startsRepeating := !e.isRecurring && f.Repeat != RepeatNever
-		if startsRepeating {
-			setRepeat(e.selectedComponent, f.Repeat)
+		if !setsEnd || f.Repeat == RepeatNever {
+			return nil
 		}
-		if startsRepeating || !f.hasSameTimes(old) {
-			e.setTimes(e.selectedComponent, f)
+		if _, ok := e.onlyRule(); !ok {
+			return nil
+		}
+		if err := e.setRepeatUntil(f.RepeatUntil); err != nil {
+			return err
+		}
+		if !slices.Contains(e.calendar.Children, e.selectedComponent) && !isSeries { // the end has removed the edit
+			return ErrEndBeforeStart
 		}
 		return nil
 	})
+}
+
+// updateFields is [Editor.Update] without the end of the series.
+func (e *Editor) updateFields(old, f EventFields, isSeries bool) error {
+	switch {
+	case isSeries && f.Repeat != RepeatNever:
+		return e.updateSeries(old, f)
+	case isSeries:
+		e.keepOnlySelectedOccurrence()
+	case e.isRecurring && e.selectedComponent == e.main:
+		e.selectedComponent = e.addException()
+	default:
+		e.detachFromFuture()
+	}
+	setDetails(e.selectedComponent, old, f)
+	startsRepeating := !e.isRecurring && f.Repeat != RepeatNever
+	if startsRepeating {
+		setRepeat(e.selectedComponent, f.Repeat)
+	}
+	if startsRepeating || !f.hasSameTimes(old) {
+		e.setTimes(e.selectedComponent, f)
+	}
+	return nil
 }
 
 // copyOccurrence returns a copy of the source component that describes only the occurrence.
@@ -244,8 +295,11 @@ func (e *Editor) occurrenceProperty(name string) contentline.Property {
 }
 
 // DeletesWholeEvent reports whether a deletion with the given scope leaves nothing of the event, so that
-// the caller must delete its file instead of calling [Editor.DeleteOccurrence].
+// the caller must delete its file instead of calling [Editor.DeleteOccurrence] or [Editor.DeleteFollowing].
 func (e *Editor) DeletesWholeEvent(scope EditScope) bool {
+	if scope == ThisAndFollowing && e.OffersScopeChoice() {
+		return e.isFirstOccurrence()
+	}
 	return e.occurrence.ID == "" || e.isRecurring && scope == AllOccurrences || e.main == nil && len(e.eventComponents()) == 1
 }
 
@@ -313,8 +367,7 @@ func (e *Editor) stampChanges(change func() error) error {
 func (e *Editor) nextSequence() int64 {
 	var highest int64
 	for _, p := range e.eventComponents() {
-		n, _ := strconv.ParseInt(p.FirstProperty("SEQUENCE").Text(), 10, 32) // an invalid number counts as zero
-		highest = max(highest, n)
+		highest = max(highest, sequenceOf(p))
 	}
 	return highest + 1
 }

@@ -13,8 +13,8 @@ import (
 // Repeat says how an event recurs.
 type Repeat string
 
-// The kinds of recurrence. RepeatCustom stands for any other rule, including one that ends. An
-// [Editor] preserves such a rule but cannot create it.
+// The kinds of recurrence. RepeatCustom stands for any other rule. An [Editor] preserves such a
+// rule but cannot create it.
 const (
 	RepeatNever   Repeat = ""
 	RepeatDaily   Repeat = "DAILY"
@@ -66,6 +66,7 @@ func (e *Editor) readRepeat() Repeat {
 		return RepeatCustom
 	}
 	r := slices.DeleteFunc(splitRule(rules[0]).withoutDefaults(e.seriesStart().wallClock), func(part string) bool { return strings.HasPrefix(part, "WKST=") })
+	r = slices.DeleteFunc(r, isRuleEnd)
 	if _, known := repeatIntervals[r.frequency()]; !known || len(r) > 1 {
 		return RepeatCustom
 	}
@@ -81,13 +82,13 @@ func setRepeat(p *contentline.Component, r Repeat) {
 
 // restartSeries gives a recurring event, whose old rule has already been removed, the frequency
 // f.Repeat. The new series has an occurrence at f.Start. Its first occurrence is the earliest one
-// that is not before the day on which the old series began. Exceptions for occurrences that no
-// longer exist are removed.
+// that is not before the day on which the old series began, or f.Start if e.beginsAtSelection is set.
+// Exceptions for occurrences that no longer exist are removed.
 func (e *Editor) restartSeries(f EventFields) {
 	old, step, format := e.seriesStart(), repeatIntervals[f.Repeat], e.formatFor(e.main, f)
 	through := format.wallClock(f.Start)
 	start := through
-	for n := 1; step != (repeatInterval{}); n++ {
+	for n := 1; step != (repeatInterval{}) && !e.beginsAtSelection; n++ {
 		earlier := through.AddDate(0, -n*step.months, -n*step.days)
 		if earlier.Before(midnight(old.wallClock)) {
 			break
@@ -99,7 +100,7 @@ func (e *Editor) restartSeries(f EventFields) {
 	e.setTimesAt(e.main, format, start, f.length())
 	setRepeat(e.main, f.Repeat)
 	rule, err := rrule.Parse(e.main.FirstProperty("RRULE").Value)
-	if e.occurrence.entry.changesFuture {
+	if e.occurrence.entry.changesFuture || e.beginsAtSelection {
 		setDetails(e.main, readDetails(e.main), f)
 	}
 	for _, p := range e.exceptions() {

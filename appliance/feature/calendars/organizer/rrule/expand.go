@@ -24,6 +24,9 @@ func (b *Budget) IsExhausted() bool { return *b < 0 }
 // IsEndless reports whether the rule has neither COUNT nor UNTIL.
 func (r Rule) IsEndless() bool { return r.count == 0 && r.Until.IsZero() }
 
+// Count returns the rule's COUNT, or 0 if it has none.
+func (r Rule) Count() int { return r.count }
+
 // Between yields, in order, the occurrences in the range [from, to] of a rule that begins at start.
 // The start itself is not yielded, although it counts as the first occurrence. The sequence ends
 // early if the budget is exhausted.
