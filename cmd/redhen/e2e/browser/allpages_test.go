@@ -129,6 +129,7 @@ func (p *phoneBrowser) checkAllKeeperPages(at *testBox) {
 	p.checkConnectPages(base)
 	p.importCalendarAndContact(base)
 	p.addEditAndDeleteEvent(base)
+	p.addAndEditContact(base)
 	p.visitAndCheckPage(base, "reset", strings.TrimPrefix(link, base), "Choose a new password")
 }
 

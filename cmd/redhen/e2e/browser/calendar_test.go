@@ -25,3 +25,19 @@ func (p *phoneBrowser) addEditAndDeleteEvent(base string) {
 	p.waitForText("Event restored", "Picnic")
 	p.checkPage("month-event")
 }
+
+// addAndEditContact checks the contact form, whose Add buttons need no script.
+func (p *phoneBrowser) addAndEditContact(base string) {
+	p.t.Helper()
+	p.visitAndCheckPage(base, "contact-new", "/contacts/new", "First name")
+	p.fillFields("given-name", "Dora", "phone-0", "030 111")
+	p.tap("Add address")
+	p.fillFields("address-0-town", "Bath")
+	p.tap("Save")
+	p.waitForText("@contact.added", "030 111", "Bath")
+	p.tap("Edit or delete")
+	p.waitForText("Edit contact")
+	p.checkPage("contact-edit")
+	p.tap("Delete contact")
+	p.waitForText("@contact.deleted")
+}

@@ -7,6 +7,7 @@ import "redhen/appliance/i18n/i18ntest"
 func init() {
 	i18ntest.AddMessages(
 		"backups",
+		"calendars",
 		"files",
 		"gifts",
 		"handovers",
