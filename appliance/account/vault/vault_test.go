@@ -95,6 +95,10 @@ func TestVault_UnreceivedGiftGetsNoSecret(t *testing.T) {
 		if _, err := vb.Get("domain"); !errors.Is(err, ErrSecretNotReceived) {
 			t.Errorf("at the gift: %v", err)
 		}
+		start := time.Now()
+		if err := vb.Put(t.Context(), "other", nil); !errors.Is(err, ErrSecretNotReceived) || time.Since(start) != 0 {
+			t.Errorf("a write at the gift: %v after %v", err, time.Since(start))
+		}
 	})
 }
 

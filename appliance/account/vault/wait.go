@@ -21,7 +21,7 @@ func (v *Vault) retryUntilSecretReceived(ctx context.Context, attempt func() err
 	for {
 		changed := v.CircleChanged()
 		err := attempt()
-		remaining := v.timeLeftForSecret(errors.Is(err, ErrSecretNotReceived))
+		remaining := v.timeLeftForSecret(errors.Is(err, ErrSecretNotReceived) && v.expectsSecret())
 		if remaining <= 0 {
 			return err
 		}
@@ -33,6 +33,13 @@ func (v *Vault) retryUntilSecretReceived(ctx context.Context, attempt func() err
 			return err
 		}
 	}
+}
+
+// expectsSecret reports whether other boxes will give this box the vault's key. An unclaimed gift, or a
+// box that has left, would wait in vain.
+func (v *Vault) expectsSecret() bool {
+	r := circlestate.ReadRoster(v.cfg.RaftNode)
+	return r != nil && mayReceiveSecret(r, v.cfg.BoxKey.BoxID())
 }
 
 // timeLeftForSecret records whether a write has lacked the vault's key, and returns how long it may
