@@ -1,6 +1,7 @@
 package appliancetest_test
 
 import (
+	"bytes"
 	"strings"
 	"testing"
 	"time"
@@ -127,6 +128,10 @@ func TestSharedWith_StopsEveryKindAtEveryBox(t *testing.T) {
 		bert.album("Choir trip", anna.as(circlestate.PermissionManage), robin.as(circlestate.PermissionView))
 		bert.album("Not for Anna", robin.as(circlestate.PermissionView))
 		bert.collection(organizer.KindCalendar, "Rehearsals", anna, robin)
+		hike := bert.album("Hike", anna.as(circlestate.PermissionAdd), robin.as(circlestate.PermissionView))
+		inHike := testkit.Value(albumsOf(mill).UserFS(anna.id, hike.SpaceName))
+		testkit.Value(inHike.Put(ctx, "/hill.jpg", bytes.NewReader(appliancetest.PhonePhoto(1)), space.PutOptions{}))
+		must(t, albumsOf(mill).SetMemberPermission(ctx, bert.id, hike.SpaceName, anna.as(circlestate.PermissionView)))
 		robin.folder("/Recipes", anna.as(circlestate.PermissionAdd))
 		mill.MustWrite("anna", "/flyer.txt", []byte("Eggs for sale."))
 		page := mill.LoggedInBrowser("anna")
@@ -138,7 +143,7 @@ func TestSharedWith_StopsEveryKindAtEveryBox(t *testing.T) {
 			"Wedding &lt;b&gt;", "Deleted album", "Taxes", "Old folder", "will.txt", "@shared-with.photos", "Family", "Neighbours",
 			"Old calendar", "Egg blog", "pails", "wiki", "@shared-with.invitation.named",
 		}
-		remaining := []string{"Choir trip", "Rehearsals", "Recipes", "flyer.txt", "Family", "Egg blog", "@shared-with.circle"}
+		remaining := []string{"Choir trip", "Rehearsals", "Recipes", "flyer.txt", "Family", "Egg blog", "@shared-with.circle", "@shared-with.added-photos.one"}
 		page.Get("/circle/people/robin").Click("@shared-with.link-text").WantText("@shared-with.title|name=The person robin")
 		before := page.Get("/shared").Click("@shared-with.people.teaser").Click("The person robin")
 		before.WantNo("Not for Anna", "Kim", "@shared-with.keeper", "@shared-with.incomplete")
@@ -161,8 +166,8 @@ func TestSharedWith_StopsEveryKindAtEveryBox(t *testing.T) {
 		time.Sleep(time.Minute)
 		for _, box := range boxes {
 			left := robin.received(box)
-			pagetest.Want(t, left, "Choir trip", "Not for Anna", "Rehearsals")
-			if count := len(strings.Split(left, "\n")); count != 3 {
+			pagetest.Want(t, left, "Choir trip", "Not for Anna", "Hike", "Rehearsals")
+			if count := len(strings.Split(left, "\n")); count != 4 {
 				t.Errorf("at %s, Robin still has:\n%s", box.Name, left)
 			}
 			pagetest.Want(t, bert.received(box), "Wedding", "Deleted album", "Taxes", "Old folder", "will.txt", "Family")
