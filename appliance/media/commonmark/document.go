@@ -112,6 +112,8 @@ func (d *documentBuilder) prepareTree() bool {
 		case *ast.Heading:
 			n.Level = min(n.Level+1, 6)
 			n.SetAttributeString("id", []byte(idPrefix+d.anchors.Add(d.text(n))))
+		case *ast.FencedCodeBlock:
+			n.Info = nil // the language would become a class, and an escaped space would start another
 		case *extast.Table:
 			wrap(n, `<div class="table" tabindex="0">`, "</div>\n")
 		}

@@ -53,6 +53,7 @@ func TestRenderDocument_KeepsTextAsText(t *testing.T) {
 		"![](//e.example/a.jpg)":           `<p><a href="https://e.example/a.jpg" rel="noreferrer">https://e.example/a.jpg</a></p>`,
 		"[![Hen](http://e.example)](a.md)": `<p><a href="/files/a.md" rel="noreferrer">Hen</a></p>`,
 		"![Plan](plan.pdf) ![b](data:x)":   `<p><a href="/files/plan.pdf" rel="noreferrer">Plan</a> b</p>`,
+		"```a&#32;toast\nb\n```":           `<pre><code>b</code></pre>`,
 		"- [x](a.md)":                      `<ul><li><a href="/files/a.md" rel="noreferrer">x</a></li></ul>`,
 		"---\ntags: <a>\n---\nText":        `<pre>---tags: &lt;a&gt;---</pre><p>Text</p>`,
 	} {
@@ -157,7 +158,7 @@ var (
 	allowedTag = regexp.MustCompile(`^(p|h[2-6]|a|em|strong|del|code|pre|br|hr|ul|ol|li|blockquote|div|table|thead|tbody|tr|th|td|sup|img|label|span|button)$`)
 	// allowedAttribute matches an attribute with its value.
 	allowedAttribute = regexp.MustCompile(`^(id=md-|href=(#md-|/files/|(?i:https?|mailto|tel):)|src=/get/|name=(un)?check$|` +
-		`(class|role|rel|title|alt|align|start|loading|tabindex|value|data-key|aria-checked|aria-label)=)`)
+		`class=(task|round|table|footnotes|footnote-ref|footnote-backref)$|(role|rel|title|alt|align|start|loading|tabindex|value|data-key|aria-checked|aria-label)=)`)
 )
 
 // FuzzDocument checks that a text cannot inject markup, and that each checkbox leads to its own byte.

@@ -44,7 +44,7 @@ func (p *phoneBrowser) shareListWith(friend *phoneBrowser, own, other *testBox) 
 	p.navigate(own.URL() + "/files/anna/List.md")
 
 	friend.pollPageForText(other.URL()+"/files", "List.md")
-	friend.followLink(`a.file[href$="List.md"]`)
+	friend.tap("List.md")
 	friend.tapElement("Eggs", `//label/span[.="Eggs"]`)
 	if !p.noJS {
 		p.waitForJSCondition("the friend's tick appears", `Boolean(document.querySelector("[aria-checked=true]"))`)
