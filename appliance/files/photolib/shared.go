@@ -55,7 +55,7 @@ func (l *Library) ResolveShared(ctx context.Context, fs *space.FS, source timeli
 	}
 	c, done := l.acquireSpace(fs)
 	defer done()
-	if latest := c.latestTimeline.Load(); latest != nil && latest.IsCurrent(root.DirDigest) {
+	if latest := c.latestTimeline.Load(); latest != nil && latest.IsCurrent(fs, root) {
 		if ph, ownerPath, ok := latest.ShareAs(source).Resolve(path); ok {
 			return ph, ownerPath, nil
 		}

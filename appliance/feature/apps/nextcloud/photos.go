@@ -166,12 +166,13 @@ func (q *request) loadAlbumSummary(ctx context.Context, album mounts.Mount) (*al
 	if summary, ok := q.albumSummaries.Get(key); ok {
 		return summary, nil
 	}
+	read := album.Files.BeginRead(root)
 	photos, err := album.ListPhotos(ctx)
 	if err != nil {
 		return nil, err
 	}
 	summary := summarizeAlbum(photos)
-	if root.ETag() != "" {
+	if read.ConfirmedDigest(ctx) != (catalog.Digest{}) {
 		q.albumSummaries.Put(key, summary, 1)
 	}
 	return summary, nil

@@ -36,9 +36,10 @@ func (p *Pages) loadCopyIndex(ctx context.Context, fs *space.FS) (album.CopyInde
 	if last, ok := stored.(versionedCopyIndex); ok && last.digest == root.DirDigest && last.digest != (catalog.Digest{}) {
 		return last.index, nil
 	}
+	read := fs.BeginRead(root)
 	index, err := album.LoadCopyIndex(ctx, fs)
 	if err == nil {
-		p.lastCopyIndexes.Store(key, versionedCopyIndex{root.DirDigest, index})
+		p.lastCopyIndexes.Store(key, versionedCopyIndex{read.ConfirmedDigest(ctx), index})
 	}
 	return index, err
 }

@@ -80,6 +80,34 @@ func TestDerivedViews_EqualTheirRebuildsAfterRandomChanges(t *testing.T) {
 	}
 }
 
+func TestFilteredViews_DropRejectedWrites(t *testing.T) {
+	r := &spacetest.RandomChanges{
+		T:       t,
+		Store:   spacetest.New(t),
+		Rand:    rand.New(rand.NewPCG(1, 0)),
+		Folders: []string{"/", "/a"},
+		Names:   []string{"1.jpg", "2.jpg", "3.jpg"},
+		Props:   []spacetest.Prop{{Name: photometa.CaptionProp, Value: "Lake"}},
+	}
+	ctx, fs := t.Context(), space.New(space.Config{Store: withoutVideos{r.Store}, Account: "ada"})
+	for step := range 50 {
+		r.Next()
+		pages := &Pages{}
+		r.DuringRejectedWrite(func() { testkit.Value(pages.loadCopyIndex(ctx, fs)) })
+		got, want := testkit.Value(pages.loadCopyIndex(ctx, fs)), testkit.Value((&Pages{}).loadCopyIndex(ctx, fs))
+		if !reflect.DeepEqual(got, want) {
+			t.Fatalf("step %d: the index of copies is %+v, want %+v", step, got, want)
+		}
+
+		var recent listing
+		r.DuringRejectedWrite(func() { recent = testkit.Value(loadRecent(ctx, fs)) })
+		current := testkit.Value(loadRecent(ctx, fs))
+		if recent.rootDigest == current.rootDigest && !reflect.DeepEqual(recent.entries, current.entries) {
+			t.Fatalf("step %d: Recent would keep %+v, want %+v", step, recent.entries, current.entries)
+		}
+	}
+}
+
 func TestFileGroup_RanksLikeASort(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	group := fileGroup{ranking: ranking{limit: 5}}

@@ -44,7 +44,7 @@ type folderKey struct {
 
 type folderSize struct {
 	bytes      int64
-	digest     catalog.Digest // the folder's digest before it was measured
+	digest     catalog.Digest // of the state that was measured; zero if that is unknown
 	freshUntil time.Time      // until then, a change to the folder is ignored
 }
 
@@ -97,14 +97,14 @@ func (c *folderSizeCache) measure(ctx context.Context, fs *space.FS, view viewKe
 	ctx, cancel := context.WithTimeout(ctx, folderSizeTimeout)
 	defer cancel()
 	for _, info := range folders {
-		start := c.now()
+		start, read := c.now(), fs.BeginRead(info)
 		bytes, err := fs.Size(ctx, info.Path)
 		if errors.Is(err, space.ErrNotFound) {
 			continue // the folder, or one inside it, has just been moved
 		} else if err != nil {
 			return // the next listing tries again
 		}
-		size := folderSize{bytes: bytes, digest: info.DirDigest}
+		size := folderSize{bytes: bytes, digest: read.ConfirmedDigest(ctx)}
 		if took := c.now().Sub(start); took > folderSizeWait {
 			size.freshUntil = c.now().Add(folderSizeCooldownFactor * took)
 		}

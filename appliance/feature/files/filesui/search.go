@@ -31,7 +31,7 @@ type listing struct {
 	sharedFolderByEntry []*pathRequest
 	mayHaveMore         bool   // the search may have more matches
 	warning             string // says which shared folders could not be searched
-	// rootDigest is set by loadRecent to the digest that the space had before it was read.
+	// rootDigest is set by loadRecent to the digest of the state that it read, or to zero if that is unknown.
 	rootDigest catalog.Digest
 }
 

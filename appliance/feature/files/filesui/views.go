@@ -111,7 +111,7 @@ func loadRecent(ctx context.Context, fs *space.FS) (found listing, _ error) {
 	if err != nil {
 		return found, err
 	}
-	found.rootDigest = root.DirDigest
+	read := fs.BeginRead(root)
 	for dirs := []string{"/"}; len(dirs) > 0; dirs = dirs[1:] {
 		entries, err := fs.List(ctx, dirs[0])
 		if err != nil && !isConcurrentChange(err) {
@@ -131,6 +131,7 @@ func loadRecent(ctx context.Context, fs *space.FS) (found listing, _ error) {
 		}
 	}
 	keepNewest(&found)
+	found.rootDigest = read.ConfirmedDigest(ctx)
 	return found, nil
 }
 

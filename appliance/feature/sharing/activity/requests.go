@@ -44,7 +44,9 @@ func (s *Service) loadRequestEntries(ctx context.Context, user ident.AccountID, 
 			if entries, ok := old[key]; ok && dir.DirDigest != (catalog.Digest{}) {
 				cache[key] = entries
 			} else if dir.IsDir && err == nil {
-				cache[key], err = readGuestFolder(ctx, fs, dir, album.Album{ID: ownSpace, SpaceName: own.Name, Title: target.Name})
+				read := fs.BeginRead(dir)
+				entries, err = readGuestFolder(ctx, fs, dir, album.Album{ID: ownSpace, SpaceName: own.Name, Title: target.Name})
+				cache[fmt.Sprint(dir.Path, read.ConfirmedDigest(ctx))] = entries
 			}
 		}
 		if err != nil && !errors.Is(err, space.ErrNotFound) {

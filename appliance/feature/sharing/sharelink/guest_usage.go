@@ -93,8 +93,9 @@ func (v *Visit) scanGuestFolder(ctx context.Context, dir space.Info, old *guestF
 	} else if old.digest == dir.DirDigest && dir.DirDigest != (catalog.Digest{}) {
 		return old, nil
 	}
+	read := v.spaceFS.BeginRead(dir)
 	list, err := v.spaceFS.List(ctx, dir.Path)
-	f, link := &guestFolder{digest: dir.DirDigest, subfolders: map[string]*guestFolder{}}, v.linkTag()
+	f, link := &guestFolder{subfolders: map[string]*guestFolder{}}, v.linkTag()
 	for _, info := range list {
 		if tag := string(info.Props[guestTagProp]); !info.IsDir && strings.HasPrefix(tag, link) {
 			f.files = append(f.files, guestFile{info.Path, tag, info.Size})
@@ -102,6 +103,7 @@ func (v *Visit) scanGuestFolder(ctx context.Context, dir space.Info, old *guestF
 			f.subfolders[info.Path], err = v.scanGuestFolder(ctx, info, old.subfolders[info.Path])
 		}
 	}
+	f.digest = read.ConfirmedDigest(ctx)
 	return f, err
 }
 

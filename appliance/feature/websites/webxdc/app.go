@@ -86,16 +86,18 @@ func (a *appCheckCache) isApp(ctx context.Context, files *space.FS, root string)
 	if sameDigest(previous.digest, info.DirDigest) {
 		return previous.isApp, nil
 	}
+	read := files.BeginRead(info)
 	found, err := IsApp(ctx, files, root)
 	if err != nil {
 		return false, err
 	}
+	digest := read.ConfirmedDigest(ctx)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.byFolder == nil {
 		a.byFolder = map[string]appCheckResult{}
 	}
-	a.byFolder[root] = appCheckResult{info.DirDigest, found}
+	a.byFolder[root] = appCheckResult{digest, found}
 	return found, nil
 }
 

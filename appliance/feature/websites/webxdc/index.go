@@ -123,16 +123,18 @@ func (u *updateIndex) rescan(ctx context.Context, files *space.FS) error {
 		return err
 	}
 	top, resetTime := data[updatesDir], max(data[resetMarkerFile].ModTime.UnixMilli(), 0)
-	buckets := u.buckets
-	if !sameDigest(top.DirDigest, u.digest) {
+	buckets, digest := u.buckets, top.DirDigest
+	if !sameDigest(digest, u.digest) {
+		read := files.BeginRead(top)
 		if buckets, err = u.readBuckets(ctx, files); err != nil {
 			return err
 		}
+		digest = read.ConfirmedDigest(ctx)
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.replaceBuckets(buckets)
-	u.digest, u.resetTimeMillis = top.DirDigest, resetTime
+	u.digest, u.resetTimeMillis = digest, resetTime
 	return nil
 }
 
@@ -169,8 +171,9 @@ func (u *updateIndex) readBuckets(ctx context.Context, files *space.FS) (map[str
 // readBucket lists dir, one of the subfolders that hold the updates. before is the previous listing
 // of that folder, whose entries are reused for files that have not changed.
 func readBucket(ctx context.Context, files *space.FS, dir space.Info, before bucketListing) (bucketListing, error) {
+	read := files.BeginRead(dir)
 	all, err := listByPath(ctx, files, dir.Path)
-	s := bucketListing{dir.DirDigest, make(map[updateKey]*indexEntry, len(all))}
+	s := bucketListing{read.ConfirmedDigest(ctx), make(map[updateKey]*indexEntry, len(all))}
 	for _, file := range all {
 		k, ok := parseUpdateKey(file)
 		if e := before.entries[k]; e != nil && e.version == file.VersionID {

@@ -10,7 +10,6 @@ import (
 	"redhen/appliance/files/photolib/thumbstore"
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/photometa"
-	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -148,10 +147,10 @@ func indexFoldersByID(folders []*folderNode) map[string]*folderNode {
 	return byID
 }
 
-// IsCurrent reports whether o was built from the files of a space whose root has this digest, and
-// from the metadata of all those files.
-func (o *Timeline) IsCurrent(root catalog.Digest) bool {
-	return o.index.tree.HasDigests() && o.index.tree.root.digest == root && o.CountWithoutMetadata() == 0
+// IsCurrent reports whether o was built from the files that the space fs has in the state root of its
+// root folder, and from the metadata of all those files.
+func (o *Timeline) IsCurrent(fs *space.FS, root space.Info) bool {
+	return o.index.tree.root.isCurrent(fs, root) && o.CountWithoutMetadata() == 0
 }
 
 // MaxSources is the number of sources that [Timeline.With] accepts.

@@ -49,6 +49,7 @@ type folderNode struct {
 	subfolders  []*folderNode             // sorted by path
 	textIndex   atomic.Pointer[textIndex] // a cache; nil until the first search
 
+	isUnconfirmed      bool      // the files, or a subfolder's, may be those of another digest
 	mayHaveOthersFiles bool      // false if the owner has added all files
 	candidatesOnce     sync.Once // fills in candidates when a build first needs them
 }
@@ -118,7 +119,10 @@ func (f *folderNode) hasDigest() bool { return f.digest != catalog.Digest{} }
 
 // isCurrent reports whether f is known to show the state dir of its folder. f may be nil.
 func (f *folderNode) isCurrent(fs *space.FS, dir space.Info) bool {
-	return f != nil && f.hasDigest() && f.digest == dir.DirDigest && !fs.HasUndoneChanges(dir)
+	if f == nil || !f.hasDigest() || f.isUnconfirmed {
+		return false
+	}
+	return f.digest == dir.DirDigest && !fs.HasUndoneChanges(dir)
 }
 
 func readFolder(ctx context.Context, fs *space.FS, owner ident.AccountID, dir space.Info, old *folderNode) (*folderNode, error) {
@@ -129,7 +133,9 @@ func readFolder(ctx context.Context, fs *space.FS, owner ident.AccountID, dir sp
 	var err error
 	subdirs, isFollowed := f.followChanges(ctx, fs, owner, dir, old)
 	if !isFollowed {
+		read := fs.BeginRead(dir)
 		subdirs, err = f.loadFiles(ctx, fs, owner)
+		f.isUnconfirmed = read.ConfirmedDigest(ctx) != f.digest
 	}
 	if errors.Is(err, space.ErrNotFound) || errors.Is(err, space.ErrNotDirectory) {
 		return &folderNode{path: dir.Path, photoFolder: f.photoFolder}, nil // the folder was deleted just now
@@ -142,6 +148,7 @@ func readFolder(ctx context.Context, fs *space.FS, owner ident.AccountID, dir sp
 			return nil, err
 		}
 		f.subfolders = append(f.subfolders, sub)
+		f.isUnconfirmed = f.isUnconfirmed || sub.isUnconfirmed
 	}
 	slices.SortFunc(f.subfolders, func(a, b *folderNode) int { return strings.Compare(a.path, b.path) })
 	return f, nil

@@ -175,6 +175,24 @@ func TestUpdate_EqualsBuildAfterRandomChanges(t *testing.T) {
 	}
 }
 
+func TestReadTree_DropsRejectedWriteBehindAFilter(t *testing.T) {
+	l := newRandomLibrary(t, 0)
+	filtered := space.New(space.Config{Store: struct{ space.Store }{l.Store}, Account: "ben"})
+	read := func(earlier *Tree) *Tree { return testkit.Value(ReadTree(t.Context(), filtered, "", earlier)) }
+	for step := range 50 {
+		l.Next()
+		var tree *Tree
+		l.DuringRejectedWrite(func() { tree = read(nil) })
+		tree = read(tree)
+		if d := cmp.Diff(slices.Collect(read(nil).Files()), slices.Collect(tree.Files())); d != "" {
+			t.Fatalf("step %d (-listed +cached):\n%s", step, d)
+		}
+		if read(tree) != tree {
+			t.Fatalf("step %d: an unchanged view was read again", step)
+		}
+	}
+}
+
 func (l *randomLibrary) put(path string, e thumbstore.Entry) {
 	result := testkit.Value(l.fs.Put(l.T.Context(), path, strings.NewReader("photo"), space.PutOptions{}))
 	e.DateSource = photometa.DateFromCapture

@@ -153,3 +153,23 @@ func TestReadChanges_IsUnavailableBehindAFilter(t *testing.T) {
 		t.Error("a whole view may reuse the listing of a filtered view")
 	}
 }
+
+func TestDirRead_ConfirmsOnlyAnUndisturbedRead(t *testing.T) {
+	r := newRandomChanges(t, 0)
+	ctx, fs := t.Context(), space.New(space.Config{Store: struct{ space.Store }{r.Store}, Account: "ada"})
+	testkit.Value(fs.EnsureFolder(ctx, "/a"))
+	root := testkit.Value(fs.Stat(ctx, "/"))
+	read := fs.BeginRead(root)
+	if got := read.ConfirmedDigest(ctx); got != root.DirDigest {
+		t.Errorf("an unchanged folder has the digest %v, want %v", got, root.DirDigest)
+	}
+	before := r.copyStore()
+	testkit.Value(fs.EnsureFolder(ctx, "/pending"))
+	if fs.BeginRead(root).ConfirmedDigest(ctx) != (catalog.Digest{}) {
+		t.Error("a read is confirmed although a write has appeared since the digest was looked up")
+	}
+	r.replaceState(before)
+	if read.ConfirmedDigest(ctx) != (catalog.Digest{}) {
+		t.Error("a read is confirmed although a write has appeared and was rejected")
+	}
+}
