@@ -86,10 +86,10 @@ func (r *replica) indexableNameCount() int64 {
 }
 
 // needsCleanupWrite reports whether the space is due for a Cleanup write, which continues a format upgrade
-// or purges expired data.
-func (r *replica) needsCleanupWrite() bool {
+// or purges expired data. circleLevel is the format level of the circle.
+func (r *replica) needsCleanupWrite(circleLevel uint64) bool {
 	k, now := &r.catalogInfo, r.catalogClock().CatalogTime
-	level := catalog.LevelForCircle(r.core.circleReader.CircleFormatLevel())
+	level := catalog.LevelForCircle(circleLevel)
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return !k.formatState.IsFullyUpgraded() || k.formatState.FormatLevel < level || k.isCleanupScheduled && k.nextCleanupAt <= now

@@ -26,8 +26,9 @@ func (ss *spaceRegistry) runSpaceCleanup(ctx context.Context) {
 // hasPendingCleanup reports whether a space that this box leads still needs a Cleanup write, so that
 // the caller must try again later.
 func (ss *spaceRegistry) hasPendingCleanup() bool {
+	level := ss.core.circleReader.CircleFormatLevel()
 	for shard, rep := range ss.core.replicas.all() {
-		if shard != ident.CircleShard && rep.isLeader() && rep.needsCleanupWrite() {
+		if shard != ident.CircleShard && rep.isLeader() && rep.needsCleanupWrite(level) {
 			return true
 		}
 	}
@@ -39,9 +40,14 @@ func (ss *spaceRegistry) hasPendingCleanup() bool {
 func (ss *spaceRegistry) proposeDueCleanups(ctx context.Context, last map[ident.ShardID]catalog.WriteID) (stepped bool) {
 	reps := ss.core.replicas.all()
 	delete(reps, ident.CircleShard)
+	level := ss.core.circleReader.CircleFormatLevel()
+	maps.DeleteFunc(reps, func(_ ident.ShardID, rep *replica) bool { return !rep.needsCleanupWrite(level) })
 	for _, shard := range slices.Sorted(maps.Keys(reps)) {
 		rep, id := reps[shard], last[shard]
-		if !rep.isLeader() || !rep.needsCleanupWrite() || rep.isPartitioned() || rep.failure() != nil || ss.core.cfg.RaftLog.IsDiskFull() || ss.Space(shard).formatLevel() < 2 {
+		if !rep.isLeader() || rep.isPartitioned() || rep.failure() != nil {
+			continue
+		}
+		if ss.core.cfg.RaftLog.IsDiskFull() || ss.Space(shard).formatLevel() < 2 {
 			continue
 		}
 		if era := rep.Membership().Era; id.IsZero() || !entry.IsIncarnationOfEra(id.Incarnation, era) {

@@ -23,7 +23,7 @@ type LostSpace struct {
 // [Placement.LossRecord] is set, which happens only after the other boxes have been asked whether
 // they have any data of the space.
 func (v View) IsSpaceLost(id ident.ShardID) bool {
-	p, ok := v.Placement(id)
+	p, ok := peekRecord[Placement](v, placementKey(id))
 	return ok && id != ident.CircleShard && len(v.activeReplicas(p)) == 0
 }
 

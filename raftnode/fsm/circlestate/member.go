@@ -115,7 +115,7 @@ func (v View) IsAlbum(s Space) bool { return s.Site == nil && s.Bucket == nil &&
 // SpacesOf returns the spaces in which a user has any permission, ordered by shard ID. It includes
 // the user's personal space and soft-deleted spaces.
 func (v View) SpacesOf(account ident.AccountID) []Space {
-	return readMatchingRecords(v, []byte{tableSpaces}, func(s Space) bool { return s.PermissionOf(account) != PermissionNone })
+	return v.SpacesWhere(func(s Space) bool { return s.PermissionOf(account) != PermissionNone })
 }
 
 // OrphanedSpaces returns the shared spaces whose owner was removed and that had no member who

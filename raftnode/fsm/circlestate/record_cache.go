@@ -77,8 +77,11 @@ func peekRecord[T any](v View, key []byte) (T, bool) {
 func peekRecords[T any](v View, prefix []byte) []T {
 	list, _ := cached(v, prefixKey(prefix), func(v View) (list []T, _ bool) {
 		for key, b := range v.r.Scan(prefix, nil) {
-			var record T
-			if v.decode(key, b, &record) {
+			record, ok := cached(v, recordKey(key), func(v View) (record T, ok bool) { // peekRecord then finds it
+				ok = v.decode(key, b, &record)
+				return record, ok
+			})
+			if ok {
 				list = append(list, record)
 			}
 		}

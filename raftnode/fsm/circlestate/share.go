@@ -173,12 +173,13 @@ func (v View) FolderShares(account ident.AccountID) []Space {
 }
 
 func (v View) folderShares(match func(Share) bool) (list []Space) {
-	for _, s := range peekRecords[Share](v, []byte{tableShares}) {
+	all := peekRecords[Share](v, []byte{tableShares})
+	for i, s := range all {
 		if !match(s) {
 			continue
 		}
 		if sp, ok := v.peekSharedFolder(s); ok {
-			list = append(list, sp)
+			list = append(slices.Grow(list, len(all)-i), sp)
 		}
 	}
 	return ownCopy(v, list)
@@ -215,7 +216,7 @@ func (v View) SpaceOrShareByName(name string) (Space, bool) {
 // asSharedFolder describes a folder share like a space. A suspended share counts as soft-deleted.
 // The members of a removed owner's share may only view it.
 func (v View) asSharedFolder(s Share) (Space, bool) {
-	storage, ok := v.Space(s.Space)
+	storage, ok := peekRecord[Space](v, spaceKey(s.Space))
 	if s.IsLibrary() || !ok || !v.IsPersonalSpace(storage) {
 		return Space{}, false
 	}

@@ -106,6 +106,12 @@ func (v View) Account(id ident.AccountID) (Account, bool) {
 	return readRecord[Account](v, accountKey(id))
 }
 
+// IsRemovedAccount returns the IsRemoved field of an account without copying its record.
+func (v View) IsRemovedAccount(id ident.AccountID) bool {
+	a, _ := peekRecord[Account](v, accountKey(id))
+	return a.IsRemoved
+}
+
 // AccountByName returns the account with the given login name. It never returns a removed account.
 func (v View) AccountByName(name string) (Account, bool) {
 	id := v.r.Get(accountNameKey(name))
@@ -134,6 +140,12 @@ func (v View) SpaceByName(name string) (Space, bool) {
 
 // Spaces returns all spaces, ordered by shard ID.
 func (v View) Spaces() []Space { return readRecords[Space](v, []byte{tableSpaces}) }
+
+// SpacesWhere is like [View.Spaces], but copies only the spaces that match. matches must neither modify
+// nor keep its argument.
+func (v View) SpacesWhere(matches func(Space) bool) []Space {
+	return readMatchingRecords(v, []byte{tableSpaces}, matches)
+}
 
 // Placement returns the placement of a shard, which lists the boxes that should hold it.
 func (v View) Placement(id ident.ShardID) (Placement, bool) {
