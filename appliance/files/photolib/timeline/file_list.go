@@ -2,8 +2,10 @@ package timeline
 
 import (
 	"iter"
+	"slices"
 	"sort"
 	"strings"
+	"sync/atomic"
 
 	"redhen/provision/sortedslice"
 )
@@ -16,6 +18,8 @@ const noFile = -1
 type fileList struct {
 	listed   []mediaFile  // the compact form of a folder that has not changed since it was listed
 	followed []*mediaFile // the form of any other folder
+	// isExtended is set once a later list uses the spare capacity of followed. It is nil if there is none.
+	isExtended *atomic.Bool
 }
 
 func (l *fileList) len() int32 { return int32(len(l.listed) + len(l.followed)) }
@@ -65,8 +69,22 @@ func (l *fileList) replace(names map[string]bool, added []mediaFile) fileList {
 			files[i] = &l.listed[i]
 		}
 	}
-	byName := func(a, b *mediaFile) int { return strings.Compare(a.name, b.name) }
-	return fileList{followed: sortedslice.Replace(files, removed, copies, byName)}
+	if len(removed) > 0 || !areAllAfter(copies, files) {
+		return fileList{followed: sortedslice.Replace(files, removed, copies, compareNames)}
+	}
+	// A camera numbers its photos, so most uploads need no copy of the list.
+	if l.isExtended == nil || !l.isExtended.CompareAndSwap(false, true) {
+		files = slices.Clip(files)
+	}
+	slices.SortFunc(copies, compareNames)
+	return fileList{followed: append(files, copies...), isExtended: new(atomic.Bool)}
+}
+
+func compareNames(a, b *mediaFile) int { return strings.Compare(a.name, b.name) }
+
+// areAllAfter reports whether the names of all added files follow those of a sorted list.
+func areAllAfter(added, list []*mediaFile) bool {
+	return len(list) == 0 || slices.MinFunc(added, compareNames).name > list[len(list)-1].name
 }
 
 // sharedRun says that length files have the same addresses in two lists, from the given indexes on.
@@ -101,7 +119,11 @@ func (l *fileList) countShared(i int32, other *fileList, j int32) (n int32) {
 		return limit
 	}
 	if l.listed == nil && other.listed == nil { // the usual case of a large folder, made fast
-		for a, b := l.followed[i:], other.followed[j:]; n < limit && a[n] == b[n]; {
+		a, b := l.followed[i:], other.followed[j:]
+		if &a[0] == &b[0] { // one list extends the other
+			return limit
+		}
+		for n < limit && a[n] == b[n] {
 			n++
 		}
 		return n

@@ -324,3 +324,25 @@ func TestWith_EqualsWholeMergeAfterRandomChanges(t *testing.T) {
 		t.Errorf("only %d of %d merges followed an earlier one", followed, seeds*steps)
 	}
 }
+
+func TestFileList_AppendsWithoutChangingOtherLists(t *testing.T) {
+	add := func(l fileList, name string) fileList {
+		return l.replace(map[string]bool{name: true}, []mediaFile{{name: name}})
+	}
+	base := add(add(add(fileList{}, "a"), "b"), "c") // has room for a fourth file
+	first, second := add(base, "d"), add(base, "e")
+	var got []string
+	for _, l := range []fileList{base, first, second, add(first, "f"), add(first, "b2")} {
+		names := ""
+		for _, x := range l.all() {
+			names += x.name
+		}
+		got = append(got, names)
+	}
+	if want := []string{"abc", "abcd", "abce", "abcdf", "abb2cd"}; !slices.Equal(got, want) {
+		t.Errorf("the lists are %q, want %q", got, want)
+	}
+	if &first.followed[0] != &base.followed[0] {
+		t.Error("the first addition has copied the list")
+	}
+}
