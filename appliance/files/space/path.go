@@ -81,7 +81,11 @@ func Join(dir, name string) string {
 
 // IsWithin reports whether the clean path p is dir or lies below dir.
 func IsWithin(p, dir string) bool {
-	return p == dir || dir == "/" || strings.HasPrefix(p, dir+"/")
+	rest, ok := strings.CutPrefix(p, dir)
+	if !ok {
+		return dir == "/"
+	}
+	return rest == "" || rest[0] == '/' || dir == "/"
 }
 
 // isTooDeep reports whether a clean path is too deep for a new entry.

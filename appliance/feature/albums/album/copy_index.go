@@ -2,10 +2,13 @@ package album
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // CopyIndex finds the copies in one album that follow the files of a user.
@@ -89,12 +92,32 @@ func (a Album) FollowsHidingOf(space.Info) bool { return a.Share == nil }
 // ListWithCopiesOf returns the albums that may hold copies of a user's files, including those of
 // [Albums.ListOthersWithPhotosOf]. After an error, the list may be incomplete.
 func (albums Albums) ListWithCopiesOf(ctx context.Context, user ident.AccountID) ([]Album, error) {
-	list, err := albums.listMatching(user, func(a *Album) bool { return a.DeletedAt.IsZero() && a.Share == nil }) // a folder share holds no copies
+	return albums.ListWithCopiesExcept(ctx, user, func(ident.ShardID) bool { return false })
+}
+
+// ListWithCopiesExcept is like [Albums.ListWithCopiesOf], but spares reading the albums that skip
+// selects. skip may read the circle state.
+func (albums Albums) ListWithCopiesExcept(ctx context.Context, user ident.AccountID, skip func(ident.ShardID) bool) ([]Album, error) {
+	wanted := map[ident.ShardID]bool{}
+	err := albums.CircleState.ViewCircleState(func(v circlestate.View) error {
+		all := peekList(v, user)
+		for i := range all {
+			if all[i].Share == nil { // a folder share holds no copies
+				wanted[all[i].ID] = true
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	maps.DeleteFunc(wanted, func(id ident.ShardID, _ bool) bool { return skip(id) })
+	list, err := albums.listMatching(user, func(a *Album) bool { return wanted[a.ID] && a.DeletedAt.IsZero() })
 	if err != nil {
 		return nil, err
 	}
 	others, err := albums.ListOthersWithPhotosOf(ctx, user)
-	return append(list, others...), err
+	return append(list, slices.DeleteFunc(others, func(a Album) bool { return skip(a.ID) })...), err
 }
 
 // OriginalsInUse returns the files in a user's own space that copies in albums follow. It fails if

@@ -26,18 +26,21 @@ var reservedFolderNamePattern = regexp.MustCompile(`(?i)^((con|prn|aux|nul|com\d
 // album would renumber the later ones and give them each other's names.
 func assignFolderNames(list []Album, login string) {
 	fold := cases.Fold()
-	taken := map[string]bool{fold.String(login): true}
+	taken := make(map[string]bool, len(list)+1)
+	taken[fold.String(login)] = true
 	for i, a := range list {
 		plain := FolderNameForTitle(a.Title)
 		if a.Share != nil && a.UserPermission == circlestate.PermissionManage { // the owner has no mount
 			list[i].FolderName = plain
 			continue
 		}
-		name := plain
-		for digits := 4; taken[fold.String(name)]; digits += 4 {
+		name, folded := plain, fold.String(plain)
+		for digits := 4; taken[folded]; digits += 4 {
 			name = fmt.Sprintf("%s (%.*s)", plain, digits, a.ID.String()+strings.Repeat("0", digits))
+			folded = fold.String(name)
 		}
-		taken[fold.String(name)], list[i].FolderName = true, name
+		taken[folded] = true
+		list[i].FolderName = name
 	}
 }
 

@@ -40,8 +40,7 @@ func (p *followPass) folderDigest(ctx context.Context, path string) catalog.Dige
 
 // isUnchangedSince reports whether an entry of a folder is known not to have changed since the folder
 // had a digest. An upload into a folder therefore costs no lookup of the originals beside it.
-func (p *followPass) isUnchangedSince(ctx context.Context, path, name string, since catalog.Digest) bool {
-	f := p.folder(ctx, path)
+func (p *followPass) isUnchangedSince(ctx context.Context, f *originalsFolder, name string, since catalog.Digest) bool {
 	if !f.info.IsDir {
 		return false
 	}

@@ -113,6 +113,9 @@ func (p *followPass) followAlbum(ctx context.Context, sp circlestate.Space, inde
 	if err != nil {
 		return fmt.Errorf("read album: %w", err)
 	}
+	if len(files) == 0 {
+		return nil
+	}
 	var updates []copyUpdate
 	for _, file := range files {
 		props, err := p.compare(ctx, a, file, index.copies[file.NodeID])
@@ -201,7 +204,7 @@ func (p *followPass) isCurrent(ctx context.Context, c *indexedCopy) bool {
 		p.needsLaterPass = p.needsLaterPass || !isSearchDue
 		return !isSearchDue
 	}
-	if c.name != "" && p.isUnchangedSince(ctx, c.folder, c.name, c.folderDigest) {
+	if c.name != "" && p.isUnchangedSince(ctx, folder, c.name, c.folderDigest) {
 		c.folderDigest = digest
 		return true
 	}

@@ -1,6 +1,7 @@
 package album
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -203,15 +204,10 @@ func (p *followPass) run(ctx context.Context) error {
 	}
 	root, _ := p.own.Stat(ctx, "/") // after an error, the pass fails at the first original
 	additions := AdditionsIn(root)
-	earlier := p.albums
-	p.albums = make(map[ident.ShardID]*albumIndex, len(spaces))
+	p.trackAlbums(spaces)
 	var errs []error
 	for _, sp := range spaces {
-		index := earlier[sp.ID]
-		if index == nil {
-			index = &albumIndex{}
-		}
-		p.albums[sp.ID] = index
+		index := p.albums[sp.ID]
 		isRecorded := slices.ContainsFunc(additions, func(a Addition) bool { return a.Album == sp.ID })
 		mayGetPhotos := sp.PermissionOf(p.owner) >= circlestate.PermissionAdd || isRecorded
 		if index.isIrrelevant && !mayGetPhotos && !index.couldGetPhotos {
@@ -228,8 +224,29 @@ func (p *followPass) run(ctx context.Context) error {
 		if p.isUnrecordedFormerAlbum(sp, index, additions) {
 			errs = append(errs, p.recordFormerAlbum(ctx, sp.ID))
 		}
+		if index.isIrrelevant && !index.couldGetPhotos { // that is true of most users and albums
+			*index = albumIndex{isIrrelevant: true}
+		}
 	}
 	return errors.Join(errs...)
+}
+
+// trackAlbums gives each of the albums an index, and drops the indexes of all others.
+func (f *ownerFollower) trackAlbums(spaces []circlestate.Space) {
+	tracked := 0
+	for i := range spaces {
+		if f.albums[spaces[i].ID] != nil {
+			tracked++
+		}
+	}
+	if tracked == len(spaces) && tracked == len(f.albums) {
+		return
+	}
+	earlier := f.albums
+	f.albums = make(map[ident.ShardID]*albumIndex, len(spaces))
+	for i := range spaces {
+		f.albums[spaces[i].ID] = cmp.Or(earlier[spaces[i].ID], &albumIndex{})
+	}
 }
 
 // isUnrecordedFormerAlbum reports whether recordFormerAlbum must be called for an album.

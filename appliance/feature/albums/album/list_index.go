@@ -19,18 +19,19 @@ func peekList(v circlestate.View, user ident.AccountID) []Album {
 	return circlestate.Derive(v, listKey(user), func(v circlestate.View) []Album { return buildList(v, user) })
 }
 
-func buildList(v circlestate.View, user ident.AccountID) (list []Album) {
-	for _, sp := range v.SpacesOf(user) {
+func buildList(v circlestate.View, user ident.AccountID) []Album {
+	spaces, shares := v.SpacesOf(user), v.FolderShares(user)
+	list := make([]Album, 0, len(spaces)+len(shares))
+	for _, sp := range spaces {
 		if v.IsAlbum(sp) {
 			a := albumFromSpace(sp, user)
 			a.IsLinkOnly = isLinkOnly(v, sp)
 			list = append(list, a)
 		}
 	}
-	for _, sp := range v.FolderShares(user) {
+	for _, sp := range shares {
 		a := albumFromSpace(sp, user)
-		owner, _ := v.Account(sp.OwnerID)
-		a.IsOwnerRemoved = owner.IsRemoved
+		a.IsOwnerRemoved = v.IsRemovedAccount(sp.OwnerID)
 		if sp.OwnerID != user { // a mount must not take the name of an older one
 			a.CreatedAt = time.UnixMilli(sp.FolderShare.Member(user).SharedAt)
 		}

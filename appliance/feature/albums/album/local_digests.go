@@ -100,19 +100,19 @@ type eventInputs struct {
 	readers readerSet
 }
 
-// eventInputsKey is the key under which the eventInputs of an album are derived.
-type eventInputsKey ident.ShardID
+// eventInputsKey is the key under which readEventInputs is derived.
+type eventInputsKey struct{}
 
-// peekEventInputs returns a value that the caller must neither modify nor hand out.
-func peekEventInputs(v circlestate.View, id ident.ShardID, now time.Time) eventInputs {
-	inputs := circlestate.Derive(v, eventInputsKey(id), func(v circlestate.View) eventInputs {
-		sp, _ := v.FolderShare(id)
-		return eventInputs{sp.FolderShare, readReaderSet(v, id, time.UnixMilli(0))} // no link has expired then
-	})
-	if len(inputs.readers.links) > 0 {
-		inputs.readers = readReaderSet(v, id, now)
+// readEventInputs returns the inputs of all spaces and folder shares, including their expired links.
+func readEventInputs(v circlestate.View) map[ident.ShardID]eventInputs {
+	spaces, shares := v.Spaces(), v.AllFolderShares()
+	all := make(map[ident.ShardID]eventInputs, len(spaces)+len(shares))
+	for _, list := range [][]circlestate.Space{spaces, shares} {
+		for _, sp := range list {
+			all[sp.ID] = eventInputs{sp.FolderShare, readerSetOf(v, sp, time.UnixMilli(0))}
+		}
 	}
-	return inputs
+	return all
 }
 
 // LocalEventDigests returns the [EventSource.Digest] of each album or folder share, at a fraction of
@@ -122,8 +122,12 @@ func (albums Albums) LocalEventDigests(ids []ident.ShardID) []catalog.Digest {
 	now := time.Now()
 	all := circlestate.Read(albums.CircleState, func(v circlestate.View) []eventInputs {
 		all := make([]eventInputs, len(ids))
+		byID := circlestate.Derive(v, eventInputsKey{}, readEventInputs)
 		for i, id := range ids {
-			all[i] = peekEventInputs(v, id, now)
+			all[i] = byID[id]
+			if len(all[i].readers.links) > 0 { // some may have expired
+				all[i].readers = readReaderSet(v, id, now)
+			}
 		}
 		return all
 	})

@@ -22,25 +22,29 @@ type readerSet struct {
 	isFolderShare bool
 }
 
-func readReaderSet(v circlestate.View, id ident.ShardID, now time.Time) (r readerSet) {
+func readReaderSet(v circlestate.View, id ident.ShardID, now time.Time) readerSet {
 	sp, isFolderShare := v.FolderShare(id)
 	if !isFolderShare {
 		sp, _ = v.Space(id)
 	}
+	return readerSetOf(v, sp, now)
+}
+
+func readerSetOf(v circlestate.View, sp circlestate.Space, now time.Time) (r readerSet) {
 	if sp.DeletedAt != 0 {
 		return r
 	}
 	r.owner = sp.OwnerID
-	r.isFolderShare = isFolderShare
+	r.isFolderShare = sp.FolderShare != nil
 	canCreateLinks := func(m circlestate.ShareMember) bool { return m.CanCreateLinks }
 	switch {
-	case !isFolderShare:
-		r.links = v.ShareLinks(id)
+	case !r.isFolderShare:
+		r.links = v.ShareLinks(sp.ID)
 		for _, m := range sp.Members {
 			r.members = append(r.members, m.Account)
 		}
 	case slices.ContainsFunc(sp.FolderShare.Members, canCreateLinks):
-		r.links = slices.DeleteFunc(v.ShareLinks(sp.FolderShare.Space), func(l circlestate.ShareLink) bool { return l.ViaShare != id })
+		r.links = slices.DeleteFunc(v.ShareLinks(sp.FolderShare.Space), func(l circlestate.ShareLink) bool { return l.ViaShare != sp.ID })
 	}
 	r.links = slices.DeleteFunc(r.links, func(l circlestate.ShareLink) bool {
 		_, isUsable := v.UsableShareLink(l.KeyHash, now.UnixMilli())

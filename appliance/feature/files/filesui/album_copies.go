@@ -1,6 +1,7 @@
 package filesui
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -23,9 +24,10 @@ const maxConcurrentAlbumLookups = 8
 // [album.Album.FollowsDeletionOf] or [album.Album.FollowsHidingOf].
 type FollowRule func(album.Album, space.Info) bool
 
-// listAlbumsWithReaders returns the albums that may show copies of a user's files to other people.
-func (p *Pages) listAlbumsWithReaders(q *page.Request) ([]album.Album, error) {
-	list, err := p.cfg.Albums.ListWithCopiesOf(raftnode.WithFailFast(q.R.Context()), q.UserSession.Account)
+// listAlbumsWithReaders returns the albums that may show copies of a user's files to other people. It
+// leaves out those that skip selects.
+func (p *Pages) listAlbumsWithReaders(q *page.Request, skip func(ident.ShardID) bool) ([]album.Album, error) {
+	list, err := p.cfg.Albums.ListWithCopiesExcept(raftnode.WithFailFast(q.R.Context()), q.UserSession.Account, skip)
 	return slices.DeleteFunc(list, func(a album.Album) bool {
 		if len(a.Members) > 1 || a.OwnerID != q.UserSession.Account {
 			return false
@@ -37,16 +39,19 @@ func (p *Pages) listAlbumsWithReaders(q *page.Request) ([]album.Album, error) {
 
 // findCopyReaders returns who sees those copies of the user's own files in the albums that follow
 // them, by the node ID of the file. After an error, the result covers the albums that have answered.
-func (p *Pages) findCopyReaders(ctx context.Context, q *page.Request, albums []album.Album, files []space.Info, follows FollowRule) (map[catalog.NodeID]audience.Readers, error) {
+func (p *Pages) findCopyReaders(ctx context.Context, q *page.Request, files []space.Info, follows FollowRule) (map[catalog.NodeID]audience.Readers, error) {
+	if len(files) == 0 {
+		return nil, nil
+	}
+	originals := album.NewOriginals(files)
+	albums, listErr := p.listAlbumsWithReaders(q, func(id ident.ShardID) bool {
+		return p.isKnownToLackCopies(id, q.UserSession.Account, originals)
+	})
 	var mu sync.Mutex
 	all := map[catalog.NodeID]audience.Readers{}
 	var group errgroup.Group
 	group.SetLimit(maxConcurrentAlbumLookups)
-	originals := album.NewOriginals(files)
 	for _, a := range albums {
-		if p.isKnownToLackCopies(a, q.UserSession.Account, originals) {
-			continue
-		}
 		group.Go(func() error {
 			if !slices.ContainsFunc(files, func(file space.Info) bool { return follows(a, file) }) {
 				return nil
@@ -61,7 +66,7 @@ func (p *Pages) findCopyReaders(ctx context.Context, q *page.Request, albums []a
 		})
 	}
 	err := group.Wait()
-	return all, err
+	return all, cmp.Or(listErr, err)
 }
 
 func (p *Pages) findCopyReadersIn(ctx context.Context, a album.Album, user ident.AccountID, files []space.Info, follows FollowRule) (map[catalog.NodeID]audience.Readers, error) {
@@ -70,10 +75,13 @@ func (p *Pages) findCopyReadersIn(ctx context.Context, a album.Album, user ident
 	if err != nil {
 		return nil, err
 	}
-	files = slices.DeleteFunc(slices.Clone(files), func(file space.Info) bool {
-		return file.IsDir || index.PathOfCopy(file) == "" || !follows(a, file)
-	})
-	if len(files) == 0 {
+	var copied []space.Info
+	for _, file := range files {
+		if !file.IsDir && index.PathOfCopy(file) != "" && follows(a, file) {
+			copied = append(copied, file)
+		}
+	}
+	if len(copied) == 0 {
 		return nil, nil
 	}
 	grants, err := p.cfg.Albums.Audience().Load(ctx, albumFS)
@@ -81,7 +89,7 @@ func (p *Pages) findCopyReadersIn(ctx context.Context, a album.Album, user ident
 		return nil, err
 	}
 	found := map[catalog.NodeID]audience.Readers{}
-	for _, file := range files {
+	for _, file := range copied {
 		readers := grants.Readers(space.Info{Path: index.PathOfCopy(file)}).Without(albumFS.Account())
 		for i := range readers {
 			readers[i].Path = "" // a path in the album means nothing beside the original
@@ -97,7 +105,7 @@ func (p *Pages) ReadersOfCopies(ctx context.Context, q *page.Request, grants *au
 	if !grants.IsOwnSpace() {
 		return nil, nil
 	}
-	albums, err := p.listAlbumsWithReaders(q)
+	albums, err := p.listAlbumsWithReaders(q, func(ident.ShardID) bool { return false })
 	if err != nil || len(albums) == 0 {
 		return nil, err
 	}
@@ -109,7 +117,7 @@ func (p *Pages) ReadersOfCopies(ctx context.Context, q *page.Request, grants *au
 		}
 		files = append(files, tree...)
 	}
-	byNode, err := p.findCopyReaders(ctx, q, albums, files, follows)
+	byNode, err := p.findCopyReaders(ctx, q, files, follows)
 	for _, file := range files {
 		readers = readers.Union(byNode[file.NodeID])
 	}

@@ -59,7 +59,7 @@ func (p *Pages) AlbumsWithCopyOf(q *page.Request, files []space.Info) (links []A
 	group.SetLimit(maxConcurrentAlbumLookups)
 	originals := album.NewOriginals(files)
 	for i, a := range albums {
-		if p.isKnownToLackCopies(a, q.UserSession.Account, originals) {
+		if p.isKnownToLackCopies(a.ID, q.UserSession.Account, originals) {
 			continue
 		}
 		group.Go(func() error {
@@ -79,11 +79,11 @@ func (p *Pages) AlbumsWithCopyOf(q *page.Request, files []space.Info) (links []A
 
 // isKnownToLackCopies reports whether the last index of an album is current and has none of the originals.
 // It spares opening the album.
-func (p *Pages) isKnownToLackCopies(a album.Album, user ident.AccountID, originals album.Originals) bool {
-	stored, _ := p.lastCopyIndexes.Load(copyIndexKey{user, a.ID})
+func (p *Pages) isKnownToLackCopies(id ident.ShardID, user ident.AccountID, originals album.Originals) bool {
+	stored, _ := p.lastCopyIndexes.Load(copyIndexKey{user, id})
 	last, ok := stored.(versionedCopyIndex)
 	if !ok || last.digest == (catalog.Digest{}) || last.index.HasCopyOfAny(originals) {
 		return false
 	}
-	return last.digest == p.cfg.Albums.LocalRootDigest(a.ID)
+	return last.digest == p.cfg.Albums.LocalRootDigest(id)
 }

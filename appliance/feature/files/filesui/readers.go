@@ -65,10 +65,7 @@ func (p *Pages) loadReadersWith(q *page.Request, service audience.Service, text 
 	}
 	ctx, cancel = context.WithTimeout(ctx, otherSpacesTimeout)
 	defer cancel()
-	albums, err := p.listAlbumsWithReaders(q)
-	if err == nil {
-		r.copyReaders, err = p.findCopyReaders(ctx, q, albums, photos, album.Album.FollowsDeletionOf)
-	}
+	r.copyReaders, err = p.findCopyReaders(ctx, q, photos, album.Album.FollowsDeletionOf)
 	r.isComplete = err == nil
 	r.takenAt = p.findDatesForPartners(ctx, grants, photos)
 	return r
@@ -396,8 +393,7 @@ func (p pathRequest) findReadersOfDeletedPhotos(ctx context.Context, items []spa
 			files = append(files, item.Info)
 		}
 	}
-	albums, _ := p.listAlbumsWithReaders(p.Request) // the caller reports an unreadable circle state
-	// The albums that answer are named.
-	readers, _ := p.findCopyReaders(ctx, p.Request, albums, files, album.Album.FollowsDeletionOf)
+	// The albums that answer are named, and the caller reports an unreadable circle state.
+	readers, _ := p.findCopyReaders(ctx, p.Request, files, album.Album.FollowsDeletionOf)
 	return readers
 }

@@ -135,10 +135,8 @@ func (s Sites) PublicBuckets() (list []Site, err error) {
 // List returns all sites of the circle sorted by title, including soft-deleted ones.
 func (s Sites) List() (list []Site, err error) {
 	err = s.CircleState.ViewCircleState(func(v circlestate.View) error {
-		for _, sp := range v.Spaces() {
-			if s.MatchesKind(v, sp) {
-				list = append(list, s.siteFromRecord(v, sp))
-			}
+		for _, sp := range v.SpacesWhere(func(sp circlestate.Space) bool { return s.MatchesKind(v, sp) }) {
+			list = append(list, s.siteFromRecord(v, sp))
 		}
 		return nil
 	})
