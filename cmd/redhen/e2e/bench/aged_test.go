@@ -23,7 +23,7 @@ const (
 
 const (
 	agedYears = 10
-	agedRuns  = 5
+	agedRuns  = 11
 )
 
 // TestAged_CostAfterOneChange compares a household after ten years with the baseline, a household
