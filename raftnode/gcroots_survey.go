@@ -92,7 +92,7 @@ func (rs *gcRoots) waitUntilUpToDate(ctx context.Context, reps map[ident.ShardID
 	var all errgroup.Group
 	for shard, rep := range reps {
 		all.Go(func() error {
-			if rep.failure() != nil || !rep.Membership().IsMajority(rep.reachableMembers()) {
+			if rep.failure() != nil || !rep.reachesMajority() {
 				return fmt.Errorf("%w: shard %s is stopped or partitioned", errRootsUnknown, shard)
 			}
 			waitCtx, cancel := context.WithTimeout(ctx, gcSurveyTimeout)

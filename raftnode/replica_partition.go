@@ -9,7 +9,7 @@ import (
 // isPartitioned reports whether the replica has had no leader for [partitionTimeout], or cannot
 // reach a majority of the voters.
 func (r *replica) isPartitioned() bool {
-	return r.isLeaderless() || !r.Membership().IsMajority(r.reachableMembers())
+	return r.isLeaderless() || !r.reachesMajority()
 }
 
 // isLeaderless reports whether the replica has had no leader for [partitionTimeout].
@@ -18,15 +18,15 @@ func (r *replica) isLeaderless() bool {
 	return v != nil && !v.leaderlessSince.IsZero() && r.core.peerTracker.HasTimedOut(v.leaderlessSince, partitionTimeout)
 }
 
-// reachableMembers returns the replicas whose boxes have sent a heartbeat recently. Shortly after
+// reachesMajority reports whether most voters' boxes have sent a heartbeat recently. Shortly after
 // startup or a pause, a box that has not been heard yet also counts, for as long as its first
 // heartbeat could take.
-func (r *replica) reachableMembers() []ident.ReplicaID {
-	return r.Membership().FilterReplicasByBox(r.core.peerTracker.MayBeOnline)
+func (r *replica) reachesMajority() bool {
+	return r.Membership().HasMajorityOn(r.core.peerTracker.MayBeOnline)
 }
 
 // onlineMembersExcept returns the replicas whose boxes have sent a heartbeat recently, except for
-// the one on the excluded box. Unlike reachableMembers, it does not count boxes that have not been
+// the one on the excluded box. Unlike reachesMajority, it does not count boxes that have not been
 // heard since startup.
 func (r *replica) onlineMembersExcept(excluded ident.BoxID) []ident.ReplicaID {
 	return r.Membership().FilterReplicasByBox(func(box ident.BoxID) bool { return box != excluded && r.core.peerTracker.IsOnline(box) })

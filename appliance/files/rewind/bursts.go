@@ -144,7 +144,12 @@ func (w *burstWatch) notice(now time.Time) (Notice, bool) {
 func (s *Service) Notices(ctx context.Context, user ident.AccountID, maxAge time.Duration) (list []Notice) {
 	var spaces []Space
 	circlestate.Inspect(s.cfg.ViewCircleState, func(v circlestate.View) {
-		for _, record := range v.Spaces() {
+		isManaged := func(sp circlestate.Space) bool {
+			return sp.PermissionOf(cmp.Or(user, sp.OwnerID)) >= circlestate.PermissionManage
+		}
+		records := v.SpacesWhere(isManaged)
+		spaces = make([]Space, 0, len(records))
+		for _, record := range records {
 			if sp, err := s.open(v, record, cmp.Or(user, record.OwnerID)); err == nil {
 				spaces = append(spaces, sp)
 			}

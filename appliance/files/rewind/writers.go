@@ -214,12 +214,13 @@ func isInLostShare(v circlestate.View, user ident.AccountID, name string) bool {
 // files that the user can no longer restore, because they have lost access.
 func (s *Service) ForeignRewinds(user ident.AccountID) (list []ForeignRewind) {
 	circlestate.Inspect(s.cfg.ViewCircleState, func(v circlestate.View) {
-		for _, e := range v.Events(circlestate.MaxEvents) {
+		isNews := func(e circlestate.Event) bool {
+			files, _ := e.AsFileEvent()
+			return files.Kind == circlestate.RewoundByOther && files.OwnerID == user && s.cfg.Now().Sub(time.UnixMilli(e.Time)) < noticePeriod
+		}
+		for _, e := range v.EventsWhere(isNews) {
 			files, _ := e.AsFileEvent()
 			at := time.UnixMilli(e.Time)
-			if files.Kind != circlestate.RewoundByOther || files.OwnerID != user || s.cfg.Now().Sub(at) >= noticePeriod {
-				continue
-			}
 			kept := slices.DeleteFunc(slices.Clone(files.FileNames), func(name string) bool { return isInLostShare(v, user, name) })
 			if len(kept) > 0 || len(files.FileNames) == 0 {
 				files.FileNames = kept

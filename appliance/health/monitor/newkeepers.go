@@ -65,10 +65,10 @@ func boxesMergedAt(v circlestate.View, at int64) []ident.BoxID {
 // for the boxes that did so after the given time. Times are in Unix milliseconds.
 func keeperChanges(v circlestate.View, user circlestate.Account, after int64) map[ident.BoxID]int64 {
 	changedAt, boxes := map[ident.BoxID]int64{}, v.Roster().ActiveBoxes()
-	for _, e := range v.Events(circlestate.MaxEvents) {
-		if e.Time <= after || !slices.Contains([]string{"box-admitted", "box-kept", "box-handed-on", "box-inherited"}, e.Type) {
-			continue
-		}
+	isChange := func(e circlestate.Event) bool {
+		return e.Time > after && slices.Contains([]string{"box-admitted", "box-kept", "box-handed-on", "box-inherited"}, e.Type)
+	}
+	for _, e := range v.EventsWhere(isChange) {
 		for _, b := range boxes {
 			if b.Name == e.Attrs["box"] || slices.Contains(b.FormerNames, e.Attrs["box"]) {
 				changedAt[b.ID] = max(changedAt[b.ID], e.Time)

@@ -123,7 +123,11 @@ func (h History) advance(f Facts, t *factIndex) History {
 			next.syncBaselines[st.Box] = prev
 		}
 	}
-	return next.withKeysByShard()
+	if next.HasDifferentReplicas(h) {
+		return next.withKeysByShard()
+	}
+	next.keysByShard = h.keysByShard
+	return next
 }
 
 // recordReplicasFromLeader records in the history which replicas of a space have all data, according to

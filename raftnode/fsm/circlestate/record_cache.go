@@ -1,6 +1,7 @@
 package circlestate
 
 import (
+	"slices"
 	"sync"
 
 	"redhen/raftnode/storage/kv"
@@ -103,10 +104,15 @@ func readRecords[T any](v View, prefix []byte) []T { return ownCopy(v, peekRecor
 func readMatchingRecords[T any](v View, prefix []byte, matches func(T) bool) []T {
 	all := peekRecords[T](v, prefix)
 	list := all[:0:0] // is nil only if there are no records at all, on which the digests of backups depend
-	for _, record := range all {
-		if matches(record) {
-			list = append(list, record)
+	var found []int   // so that the large records are copied only once
+	for i := range all {
+		if matches(all[i]) {
+			found = append(found, i)
 		}
+	}
+	list = slices.Grow(list, len(found))
+	for _, i := range found {
+		list = append(list, all[i])
 	}
 	return ownCopy(v, list)
 }

@@ -27,11 +27,13 @@ func readCachedKinds(v, fresh View) []any {
 	all := []any{
 		v.FormatLevel(), v.Accounts(), v.Spaces(), v.AllFolderShares(), v.Libraries(),
 		maps.Collect(v.Placements()), v.Events(10),
+		v.EventsWhere(func(e Event) bool { return len(e.Attrs) > 0 }),
+		v.SpacesWhere(v.IsAlbum),
 	}
 	add := func(record any, exists bool) { all = append(all, record, exists) }
 	for _, a := range fresh.Accounts() {
 		add(v.Account(a.ID))
-		all = append(all, v.isActiveAccount(a.ID), v.SpacesOf(a.ID), v.FolderShares(a.ID), v.MountedSpaces(a.ID))
+		all = append(all, v.isActiveAccount(a.ID), v.IsRemovedAccount(a.ID), v.SpacesOf(a.ID), v.FolderShares(a.ID), v.MountedSpaces(a.ID))
 	}
 	for _, sp := range fresh.Spaces() {
 		add(v.Space(sp.ID))

@@ -195,6 +195,20 @@ func (v View) Events(limit int) (list []Event) {
 	return list
 }
 
+// allEventsKey is the key under which the whole event log is derived.
+type allEventsKey struct{}
+
+// EventsWhere is like [View.Events] for the whole log, but copies only the events that match. matches
+// must neither modify nor keep its argument.
+func (v View) EventsWhere(matches func(Event) bool) (list []Event) {
+	for _, e := range Derive(v, allEventsKey{}, func(v View) []Event { return v.Events(MaxEvents) }) {
+		if matches(e) {
+			list = append(list, e)
+		}
+	}
+	return ownCopy(v, list)
+}
+
 // StoredFormatLevel returns the stored format level, which every active box can read in both stored and
 // transmitted data. Zero stands for the level of the first release.
 func (v View) StoredFormatLevel() uint64 { return v.readMeta().FormatLevel }

@@ -99,6 +99,20 @@ func (m Membership) OutgoingVoters() []ident.ReplicaID {
 	return sortedReplicaIDs(m.RaftConf.GetVotersOutgoing())
 }
 
+// HasMajorityOn is like [Membership.IsMajority] for the replicas whose boxes match. It allocates nothing.
+func (m Membership) HasMajorityOn(match func(ident.BoxID) bool) bool {
+	isMajority := func(voters []uint64) bool {
+		n := 0
+		for _, id := range voters {
+			if box, ok := m.BoxByReplica[ident.ReplicaID(id)]; ok && match(box) {
+				n++
+			}
+		}
+		return n > len(voters)/2
+	}
+	return isMajority(m.RaftConf.GetVoters()) && (!m.IsJoint() || isMajority(m.RaftConf.GetVotersOutgoing()))
+}
+
 func sortedReplicaIDs(ids []uint64) []ident.ReplicaID {
 	out := make([]ident.ReplicaID, len(ids))
 	for i, id := range ids {

@@ -1,6 +1,7 @@
 package confstate
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -48,6 +49,10 @@ func TestIsMajority_RequiresBothHalvesOfJointConfig(t *testing.T) {
 	for _, tt := range tests {
 		if got := newTestMembership(tt.voters, tt.outgoing, nil).IsMajority(tt.holders); got != tt.want {
 			t.Errorf("voters %v, outgoing %v held by %v: got %v, want %v", tt.voters, tt.outgoing, tt.holders, got, tt.want)
+		}
+		isHolder := func(box ident.BoxID) bool { return slices.Contains(tt.holders, ident.ReplicaID(len(box))) }
+		if got := newTestMembership(tt.voters, tt.outgoing, nil).HasMajorityOn(isHolder); got != tt.want {
+			t.Errorf("voters %v, outgoing %v on boxes %v: got %v, want %v", tt.voters, tt.outgoing, tt.holders, got, tt.want)
 		}
 	}
 }

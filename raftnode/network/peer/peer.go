@@ -148,10 +148,13 @@ func (t *Tracker) IsOnline(box ident.BoxID) bool {
 // started, when their heartbeats may not have arrived yet. Just after a pause of this box, it is
 // true for the boxes that were online before.
 func (t *Tracker) MayBeOnline(box ident.BoxID) bool {
+	if box == t.self {
+		return true
+	}
 	t.mu.Lock()
 	heardAt := t.lastHeartbeatByBox[box].receivedAt
 	t.mu.Unlock()
-	return box == t.self || t.now().Sub(t.startedAt) < OfflineTimeout || !t.HasTimedOut(heardAt, OfflineTimeout)
+	return t.now().Sub(t.startedAt) < OfflineTimeout || !t.HasTimedOut(heardAt, OfflineTimeout)
 }
 
 // RTT returns the round-trip time of a box's last heartbeat, or zero if it is unknown.
