@@ -90,3 +90,26 @@ func TestSharedList_MembersChangeItFromStalePages(t *testing.T) {
 		})
 	}
 }
+
+func TestSharedList_SaysWhyItsCreatorCannotTick(t *testing.T) {
+	runWithSheet(t, func(e *sheetEnv) {
+		e.send(taxesSheet, "bert", "may", "add")
+		folder := "/files/" + e.wantAlbums("bert", 1)[0].SpaceName
+		bert := e.LoggedInBrowser("bert")
+		bert.Get(folder).Click("@edit.new").Submit(saveText, "name", "list.md", "text", "- [ ] eggs\n").WantNo("@task.needs-edit")
+		shown := e.ada.Get("/files/ada/Taxes/list.md")
+		e.ada.PostForm("/files/ada/Taxes/list.md?do=task", "node", shown.Field("node"), "check", shown.Find("checkbox", "eggs").Attr("value"))
+		bert.Get(folder + "/list.md").WantText("@task.needs-edit")
+	})
+}
+
+func TestTextEditor_FailedAttemptDoesNotUndoAnEqualEdit(t *testing.T) {
+	runWithSheet(t, func(e *sheetEnv) {
+		e.MustWrite("ada", "/Taxes/list.md", []byte("eggs\ntea\n"))
+		e.send(taxesSheet, "bert", "may", "edit")
+		editor := e.LoggedInBrowser("bert").Get("/edit/" + e.wantAlbums("bert", 1)[0].SpaceName + "/list.md")
+		e.ada.Get("/edit/ada/Taxes/list.md").Submit(saveText, "text", "eggs\ntea\nmilk\n")
+		editor.Submit(saveText, "text", "hens\ntea\n", "attempts", `["eggs\ntea\nmilk\n"]`).WantText("@edit.merged")
+		e.MustHaveFile("ada", "/Taxes/list.md", []byte("hens\ntea\nmilk\n"))
+	})
+}

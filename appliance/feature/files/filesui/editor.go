@@ -39,6 +39,7 @@ type editorForm struct {
 	// BaseText is the text of Base, in a shared folder or album. A merge needs it, and a member may not
 	// read a version that somebody else has replaced.
 	BaseText string
+	Attempts earlierAttempts // set by the page's script
 
 	OtherVersions []entryRow // the files that were in conflict with this one when it was opened
 }

@@ -3,6 +3,7 @@ package filesui
 import (
 	"bytes"
 	"errors"
+	"slices"
 
 	"redhen/appliance/feature/files/textfile"
 	"redhen/appliance/files/space"
@@ -11,17 +12,23 @@ import (
 
 // textSave saves an edited text, and merges it with what others have saved since it was opened.
 //
-// A merge takes two writes: the text as it was typed, and then the merged text. The version history
-// then has the text of each author. If the second write fails, saving again completes the merge.
+// A merge is one conditional write, which moves the other person's version into the history. The text
+// as it was typed must never be the current version: it lacks the other person's changes, so a failure
+// or a merge at another house would remove them from the file.
 type textSave struct {
 	pathRequest
 	base     catalog.WriteID // the version from which the text was derived
 	baseText string          // the text of base, or "" if it is unknown
 	edited   encodedText
+	attempts earlierAttempts
 
-	isMerged bool // edited includes somebody else's changes
+	isMerged bool // the saved text includes somebody else's changes
 	result   space.WriteResult
 }
+
+// earlierAttempts holds the texts that an editor has sent before, newest first. Each may have been
+// saved although the editor got no confirmation. Unused elements are empty.
+type earlierAttempts [5]string
 
 // encodedText is a text together with the bytes that store it.
 type encodedText struct {
@@ -55,21 +62,15 @@ func (s *textSave) saveOnto(current space.Info) (err error) {
 		return s.keepBoth(current)
 	}
 	if bytes.Equal(theirs, s.edited.data) {
-		return s.completeRepeatedSave(current)
+		s.result, err = s.replaceVersion(current, theirs)
+		return err
 	}
-	merged, ok := s.mergeWith(theirs)
+	merged, ok := s.mergeWith(current, theirs)
 	if !ok {
 		return s.keepBoth(current)
 	}
-	// If one text already has all changes of the other, the history needs no further version.
-	isNewText := !bytes.Equal(merged.data, theirs) && !bytes.Equal(merged.data, s.edited.data)
-	if isNewText && !s.isMerged {
-		return s.saveTypedAndMerged(current, merged)
-	}
-	s.result, err = s.replaceVersion(current, merged.data)
-	if err == nil && !bytes.Equal(merged.data, s.edited.data) {
-		s.isMerged = true
-	}
+	s.result, err = s.replaceVersion(current, merged)
+	s.isMerged = err == nil && !bytes.Equal(merged, s.edited.data)
 	return err
 }
 
@@ -79,58 +80,53 @@ func (s *textSave) wasReplaced(version space.Info) bool {
 	return err == nil && newest.VersionID != version.VersionID
 }
 
-// mergeWith returns the merge of the edited text and another version, in the format of that version.
-func (s *textSave) mergeWith(theirData []byte) (merged encodedText, ok bool) {
+// mergeWith returns the merge of the edited text and the current version, in the format of that version.
+func (s *textSave) mergeWith(current space.Info, theirData []byte) (merged []byte, ok bool) {
 	theirs, err := textfile.Decode(theirData)
 	if err != nil {
-		return merged, false
+		return nil, false
 	}
-	merged.text, ok = textfile.Merge(s.baseText, theirs.Text, s.edited.text)
+	base := s.baseText
+	if attempt := s.findSavedAttempt(theirs.UnixText()); attempt != "" && s.hasSavedSinceBase(current) {
+		base = attempt // the user has continued from that text, and may have corrected it
+	}
+	text, ok := textfile.Merge(base, theirs.Text, s.edited.text)
 	if !ok {
-		return merged, false
+		return nil, false
 	}
-	merged.data, err = s.encodeText(theirs, merged.text)
+	merged, err = s.encodeText(theirs, text)
 	return merged, err == nil
 }
 
-func (s *textSave) saveTypedAndMerged(current space.Info, merged encodedText) (err error) {
-	if err := s.fs.CheckFreeSpace(s.R.Context(), int64(len(s.edited.data)+len(merged.data))); err != nil {
-		return err
+// findSavedAttempt returns an earlier attempt whose changes are all in currentText, or "".
+func (s *textSave) findSavedAttempt(currentText string) string {
+	if slices.Contains(s.attempts[:], currentText) {
+		return currentText
 	}
-	s.result, err = s.replaceVersion(current, s.edited.data)
-	if err != nil || s.result.IsConflictCopy {
-		return err
-	}
-	return s.saveMerged(s.result.Info, merged)
-}
-
-// saveMerged replaces the version that has the typed text. If yet another write comes first, the next
-// attempt treats merged as an edit of that version.
-func (s *textSave) saveMerged(typed space.Info, merged encodedText) (err error) {
-	s.base = typed.VersionID
-	s.baseText = s.edited.text
-	s.edited = merged
-	s.isMerged = true
-	s.result, err = s.replaceVersion(typed, merged.data)
-	return err
-}
-
-// completeRepeatedSave handles a file that already has the edited text. If the user has saved that
-// over another version than the base, the merge with that version is still missing.
-func (s *textSave) completeRepeatedSave(current space.Info) error {
-	versions, err := s.fs.Versions(s.R.Context(), current.Path)
-	if err != nil {
-		return err
-	}
-	hasReplacedAnother := len(versions) > 1 && versions[1].VersionID != s.base
-	if hasReplacedAnother && current.Author == s.UserSession.Account {
-		theirs, isReadable := s.readVersion(current.Path, versions[1].VersionID)
-		if merged, ok := s.mergeWith(theirs); isReadable && ok {
-			return s.saveMerged(current, merged)
+	for _, attempt := range s.attempts {
+		if attempt == "" {
+			continue
+		}
+		if merged, ok := textfile.Merge(s.baseText, currentText, attempt); ok && merged == currentText {
+			return attempt
 		}
 	}
-	s.result, err = s.replaceVersion(current, s.edited.data)
-	return err
+	return ""
+}
+
+// hasSavedSinceBase reports whether the user has written a version after the one that they opened. If
+// not, changes that equal those of an earlier attempt are somebody else's.
+func (s *textSave) hasSavedSinceBase(current space.Info) bool {
+	versions, _ := s.fs.Versions(s.R.Context(), current.Path) // a merge against the base loses nothing
+	for _, version := range versions {
+		if version.VersionID == s.base {
+			break
+		}
+		if version.Author == s.UserSession.Account {
+			return true
+		}
+	}
+	return false
 }
 
 // keepBoth stores the text as a conflict copy, or as a new file if the opened one is gone.

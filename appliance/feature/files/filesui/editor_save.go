@@ -3,6 +3,7 @@ package filesui
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"errors"
 	"net/http"
 	"path"
@@ -18,7 +19,8 @@ import (
 )
 
 // maxEditorFormBytes limits the editor's form, which has the edited text and possibly the opened one. A
-// browser sends each in UTF-8 and with CRLF, which takes up to three times the size of the file.
+// browser sends each in UTF-8 and with CRLF, which takes up to three times the size of the file. The
+// page's script adds earlier attempts only as far as they fit.
 const maxEditorFormBytes = 7 * maxEditableBytes
 
 // saveProblem says why a text was not saved, and what else the user can try.
@@ -74,6 +76,9 @@ func (r *pageRequest) parseEditorForm() (editorForm, error) {
 		Base:     fields.Get("base"),
 		BaseText: fields.Get("base-text"),
 		Format:   textfile.New().Format,
+	}
+	if json.Unmarshal([]byte(fields.Get("attempts")), &form.Attempts) != nil {
+		form.Attempts = earlierAttempts{} // the text can be saved without them
 	}
 	form.Format.Encoding = cmp.Or(fields.Get("encoding"), textfile.UTF8)
 	form.Format.HasBOM = fields.Get("bom") == "true"
@@ -212,10 +217,17 @@ func (p pathRequest) updateTextFile(form editorForm) error {
 	if err != nil {
 		return err
 	}
-	if isKnown && bytes.Equal(data, opened) {
+	isFirstAttempt := form.Attempts == earlierAttempts{} // a later one may undo a change that was saved
+	if isKnown && isFirstAttempt && bytes.Equal(data, opened) {
 		return p.redirectToSavedFile(current.Path, page.Flash{Text: p.Translate("file-action.nothing")})
 	}
-	save := textSave{pathRequest: p, base: base, baseText: original.Text, edited: encodedText{form.Text, data}}
+	save := textSave{
+		pathRequest: p,
+		base:        base,
+		baseText:    original.Text,
+		edited:      encodedText{form.Text, data},
+		attempts:    form.Attempts,
+	}
 	if !isKnown && current.NodeID.String() == form.Node {
 		save.baseText = form.BaseText
 	}

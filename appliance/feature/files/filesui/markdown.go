@@ -2,6 +2,7 @@ package filesui
 
 import (
 	"errors"
+	"fmt"
 	"html/template"
 	"io"
 	"net/http"
@@ -28,6 +29,7 @@ var errNotFormatted = errors.New("file is not shown as Markdown")
 type markdownBody struct {
 	HTML                         template.HTML
 	Node, PageURL, LiveUpdateURL string
+	NeedsEditPermission          bool // the file has tasks, but the user may change only their own files
 }
 
 func isMarkdownName(name string) bool {
@@ -82,11 +84,14 @@ func (p pathRequest) renderMarkdown(info space.Info) (*markdownBody, error) {
 	if err != nil {
 		return nil, errNotFormatted
 	}
+	isOthersFile := errors.Is(p.checkEditable(info), space.ErrNotAuthor)
 	return &markdownBody{
 		HTML:          template.HTML(rendered), // RenderDocument has escaped all text
 		Node:          info.NodeID.String(),
 		PageURL:       p.urlFor("/files", p.path),
-		LiveUpdateURL: p.urlFor("/live/files", p.path) + "?markdown",
+		LiveUpdateURL: p.urlFor("/live/files", p.path) + "?markdown=" + info.NodeID.String(),
+
+		NeedsEditPermission: isOthersFile && strings.Contains(rendered, `role="checkbox"`),
 	}, nil
 }
 
@@ -110,31 +115,50 @@ func (p pathRequest) linkedImageURL(target string) string {
 	return p.urlFor("/get", p.linkedPath(target))
 }
 
+// findShownFile returns the file that a polling page shows: the one at its path, or else the one with
+// its ID. The path comes first, because some programs save by renaming the old file to a backup.
+func (r *pageRequest) findShownFile() (p pathRequest, info space.Info, err error) {
+	if p, err = r.resolvePath(); err != nil {
+		return p, info, err
+	}
+	info, err = p.fs.Stat(r.R.Context(), p.path)
+	if !errors.Is(err, space.ErrNotFound) {
+		return p, info, err
+	}
+	node, err := parseNodeID(r.R.URL.Query().Get("markdown"))
+	if err != nil {
+		return p, info, err
+	}
+	info, err = p.fs.Locate(r.R.Context(), node[:])
+	return p, info, err
+}
+
 // handleLiveMarkdown answers the polls of a page that shows a Markdown file. The file is read only if
-// it has changed.
+// it has changed. If it has moved, the page's script opens the new PageURL.
 func (r *pageRequest) handleLiveMarkdown() error {
-	p, err := r.resolvePath()
+	p, info, err := r.findShownFile()
+	if errors.Is(err, space.ErrNotFound) && r.RedirectScriptPoll("/files") {
+		return nil // the page reloads, and says that the file is gone
+	}
 	if err != nil {
 		return err
 	}
-	info, err := p.fs.Stat(r.R.Context(), p.path)
-	if err != nil {
-		return err
-	}
-	tag := info.ETag()
-	if !p.canCheckTasks(info) {
-		tag = `"read-only ` + tag[1:]
-	}
+	hasMoved := info.Path != p.path
+	p.path = info.Path
+	pageURL := p.urlFor("/files", p.path)
+	tag := fmt.Sprintf(`"%s-%t-%s"`, info.VersionID, p.canCheckTasks(info), pageURL)
 	if r.R.Header.Get("If-None-Match") == tag {
 		r.W.WriteHeader(http.StatusNotModified)
 		return nil
 	}
 	body, err := p.renderMarkdown(info)
-	if errors.Is(err, errNotFormatted) {
-		r.Redirect(p.urlFor("/files", p.path)) // the page reloads, and shows the plain text
+	switch {
+	case errors.Is(err, errNotFormatted) && hasMoved:
+		body = &markdownBody{PageURL: pageURL}
+	case errors.Is(err, errNotFormatted):
+		r.Redirect(pageURL) // the page reloads, and shows the plain text
 		return nil
-	}
-	if err != nil {
+	case err != nil:
 		return err
 	}
 	fragment, err := r.RenderFragment("file", "markdown", body)

@@ -82,7 +82,7 @@ func TestTask_AnswersTheScript(t *testing.T) {
 		return b.Do("POST", "/files/ada/List.md?do=task", strings.NewReader(form.Encode()),
 			"Content-Type", "application/x-www-form-urlencoded", "Accept", "text/plain")
 	}
-	const updates = "/live/files/ada/List.md?markdown"
+	updates := "/live/files/ada/List.md?markdown=" + shown.Field("node")
 	tag := b.Fetch(updates).WantHTML(`aria-checked="false"`).Header.Get("ETag")
 
 	w.SpaceStore("ada").InjectError(space.ErrFull)
@@ -92,4 +92,26 @@ func TestTask_AnswersTheScript(t *testing.T) {
 
 	send().WantStatus(http.StatusNoContent)
 	b.Fetch(updates, "If-None-Match", tag).WantHTML(`aria-checked="true"`)
+}
+
+func TestMarkdown_UpdatesFollowTheFile(t *testing.T) {
+	_, b := newEnvWithBrowser(t)
+	shown := showList(b, "- [ ] eggs\n")
+	updates := shown.Matches(`class="markdown" data-live="([^"]*)"`)[0]
+	tag := ""
+	poll := func(url string) pagetest.Response {
+		response := b.Fetch(url, "Accept", "text/html", "If-None-Match", tag)
+		tag = response.Header.Get("ETag")
+		return response
+	}
+	poll(updates).WantStatus(http.StatusOK)
+	b.PostForm("/files/ada/List.md?do=rename", "name", "Shop.md")
+	poll(updates).WantHTML(`action="/files/ada/Shop.md?do=task"`)
+	tapTask(b, shown, 0)
+	poll(updates).WantHTML(`aria-checked="true"`)
+	b.PostForm("/files/ada/Shop.md?do=rename", "name", "Shop.txt")
+	poll(updates).WantHTML(`action="/files/ada/Shop.txt?do=task"`)
+	b.PostForm("/files/ada/Shop.txt?do=remove")
+	poll(updates).WantStatus(http.StatusSeeOther)
+	poll(strings.Replace(updates, "/ada/", "/gone/", 1)).WantStatus(http.StatusSeeOther)
 }

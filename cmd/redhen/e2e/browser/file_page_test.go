@@ -83,10 +83,40 @@ func TestMarkdown_ShoppingListOnTwoPhones(t *testing.T) {
 	}
 
 	p.navigate(box.URL() + "/files/anna/Shopping.md")
-	evalJS[bool](p, `window.fetch = () => Promise.reject(new TypeError("offline")), true`)
+	// Each POST waits until the test calls its element of window.held, with true to let it pass.
+	const holdPosts = `window.held = [], window.realFetch ??= fetch.bind(window),
+		window.fetch = (url, options) => options?.method !== "POST" ? realFetch(url, options)
+			: new Promise((resolve, reject) => held.push((ok) => ok ? resolve(realFetch(url, options)) : reject(new TypeError("offline")))), true`
+	evalJS[bool](p, holdPosts)
 	tapTask(p, "Milk")
+	tapTask(p, "Milk")
+	p.press(`a[href^="/edit/"]`) // the page stays, because the taps fail
+	evalJS[bool](p, `held[0](false), true`)
+	p.waitForJSValue("held.length", "2")
+	evalJS[bool](p, `held[1](false), true`)
 	p.waitForText("@task.failed")
 	p.waitForJSValue(checked, "Eggs,Flour,Sugar")
+
+	// Every tap is sent before the page closes, and a link waits for the responses.
+	p.navigate(box.URL() + "/files/anna/Shopping.md")
+	evalJS[bool](p, holdPosts)
+	for _, item := range []string{"Eggs", "Milk", "Milk"} {
+		tapTask(p, item)
+	}
+	p.waitForJSValue("held.length", "2")
+	p.waitForJSValue(`(dispatchEvent(new Event("pagehide")), held.length)`, "3")
+	p.press(`a[href^="/edit/"]`)
+	evalJS[bool](p, `window.fetch = realFetch, held[0](true), held[1](true), true`)
+	p.waitForJSValue(`document.querySelector("#f-text").value.match(/\[x\] \w+/g)`, "[x] Flour,[x] Sugar")
+
+	// The editor's first save succeeds, but its response is lost.
+	evalJS[bool](p, `window.realFetch = fetch.bind(window), window.fetch = (...args) => realFetch(...args).then(() => Promise.reject(new TypeError("offline"))),
+		document.querySelector("#f-text").value += "Bring bgas\n", true`)
+	p.tap("Save")
+	p.waitForJSValue(`document.querySelector("#save-problem").childElementCount`, "1")
+	evalJS[bool](p, `window.fetch = realFetch, (field => field.value = field.value.replace("bgas", "bags"))(document.querySelector("#f-text")), true`)
+	p.tap("Save")
+	p.waitForJSValue(`document.querySelector(".markdown").textContent.match(/Bring \w+/g)`, "Bring bags")
 
 	other.navigate(box.URL() + "/files/anna/Shopping.md")
 	other.tap("More")
@@ -95,6 +125,7 @@ func TestMarkdown_ShoppingListOnTwoPhones(t *testing.T) {
 	other.checkPage("file-rename")
 	other.tap("Save")
 	other.waitForText("renamed to “Market.md”")
+	p.waitForJSValue("location.pathname", "/files/anna/Market.md")
 	other.press(newMenuButton)
 	other.tap("New folder")
 	other.fillFields("folder", "Lists")

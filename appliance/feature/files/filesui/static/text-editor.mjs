@@ -25,7 +25,7 @@ const restoreDraft = () => {
     const values = JSON.parse(sessionStorage.getItem(draftKey));
     const isSameKind = values && Boolean(values[0]) === Boolean(form.elements.node.value); // a new file has no ID
     if (!isSameKind || savedDraft === null) return;
-    fields.forEach((field, i) => { field.value = values[i] ?? ""; }); // older releases stored no base text
+    fields.forEach((field, i) => { field.value = values[i] ?? ""; }); // older releases stored fewer fields
     document.getElementById("draft-restored").hidden = !hasChanges();
   } catch { /* the storage is blocked */ }
 };
@@ -45,10 +45,26 @@ const showProblem = (...nodes) => {
 };
 const showMessage = (message) => showProblem(Object.assign(document.createElement("p"), { className: "note bad", textContent: message }));
 
+// A text may be saved although no confirmation arrives. The next attempt therefore includes it, so that
+// the box does not merge a correction with the text that it corrects.
+const maxAttempts = 5;
+const recordAttempt = () => {
+  const { attempts, "base-text": baseText } = form.elements;
+  if (!attempts) return; // the file is new
+  const texts = [...new Set([text.value, ...JSON.parse(attempts.value || "[]")])];
+  // The box accepts seven times the size of a file, and the next text can take three of them.
+  const room = 4 * Number(form.dataset.most) - 3 * baseText.value.length - 10000;
+  texts.splice(maxAttempts);
+  while (texts.length && new Blob([JSON.stringify(texts)]).size > room) texts.pop();
+  attempts.value = JSON.stringify(texts);
+};
+
 // The box answers with a redirect to the saved file, or else with the editor and what went wrong.
 const save = async (submitter) => {
   const body = new FormData(form);
   if (submitter?.name) body.append(submitter.name, submitter.value);
+  recordAttempt();
+  storeDraft();
   const response = await fetch(form.action, { method: "POST", body, headers: { Accept: "text/html" }, signal: AbortSignal.timeout?.(60000) });
   if (response.redirected && new URL(response.url).pathname.startsWith("/files/")) {
     discardDraft();
@@ -73,7 +89,6 @@ form.addEventListener("submit", async (event) => {
     showMessage(form.dataset.large);
     return;
   }
-  storeDraft();
   problem.replaceChildren();
   setSaving(true);
   await save(event.submitter).catch(() => showMessage(form.dataset.offline));
