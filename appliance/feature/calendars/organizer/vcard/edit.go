@@ -108,6 +108,8 @@ func withComponent(value string, length, index int, text string) string {
 // setNames writes the names and the company, and the full name (FN) that follows from them.
 func setNames(card *contentline.Component, old, f Fields) {
 	isCompany := isNamedAfterCompany(card)
+	full := card.FirstProperty("FN").Text()
+	isCustom := !isCompany && strings.TrimSpace(full) != "" && full != joinName(card)
 	if f.Company != old.Company {
 		value := withComponent(card.FirstProperty("ORG").Value, 1, 0, f.Company)
 		if strings.Trim(value, ";") == "" {
@@ -125,8 +127,12 @@ func setNames(card *contentline.Component, old, f Fields) {
 	case !isRenamed && f.Company == old.Company:
 	case !hasName, isCompany && !gainsName && f.Company != "":
 		setValue(card, "FN", contentline.Escape(f.Company))
+	case isRenamed && isCustom && !gainsName:
+		if renamed := renameInFullName(full, old, f); renamed != full {
+			setValue(card, "FN", contentline.Escape(renamed))
+		}
 	case isRenamed, isCompany:
-		setValue(card, "FN", contentline.Escape(fullName(card, old, f)))
+		setValue(card, "FN", contentline.Escape(joinName(card)))
 	}
 }
 
@@ -143,31 +149,13 @@ func setStructuredName(card *contentline.Component, f Fields) {
 	setValue(card, "N", value)
 }
 
-// fullName returns FN for a card whose N has changed from old to f. If the old FN contains the old
-// names, it keeps its order and its additions, as in "Smith, Jane (choir)".
-func fullName(card *contentline.Component, old, f Fields) string {
-	full := card.FirstProperty("FN").Text()
-	canReplace := func(from, to string) bool {
-		if from == "" || to == "" {
-			return from == to
-		}
-		return strings.Count(full, from) == 1
-	}
-	if canReplace(old.GivenName, f.GivenName) && canReplace(old.FamilyName, f.FamilyName) {
-		var pairs []string
-		for _, pair := range [][]string{{old.GivenName, f.GivenName}, {old.FamilyName, f.FamilyName}} {
-			if pair[0] != "" {
-				pairs = append(pairs, pair...)
-			}
-		}
-		return strings.NewReplacer(pairs...).Replace(full)
-	}
-	return joinName(card)
-}
-
 // setEntries makes the properties of a list match entries; see [Update].
 func setEntries(card *contentline.Component, list List, entries []Entry) {
 	old, indexes := readEntries(card, list)
+	var formatted map[int]int
+	if list == Addresses {
+		formatted = findFormattedAddresses(card)
+	}
 	for _, e := range entries[min(len(old), len(entries)):] {
 		if !e.IsEmpty() {
 			l := withEntryValue(contentline.Property{Name: list.propertyName()}, list, Entry{}, e)
@@ -178,6 +166,13 @@ func setEntries(card *contentline.Component, list List, entries []Entry) {
 	var relabelled []string
 	for n, e := range entries[:min(len(old), len(entries))] {
 		l := &card.Props[indexes[n]]
+		if at, ok := formatted[indexes[n]]; ok {
+			if e.Parts != old[n].Parts { // clients would show this copy of the old address
+				removed = append(removed, card.Props[at])
+			} else if e != old[n] {
+				card.Props[at] = withKind(card.Props[at], e.Kind)
+			}
+		}
 		switch {
 		case e.IsEmpty():
 			removed = append(removed, *l)

@@ -2,6 +2,7 @@ package vcard
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -21,6 +22,8 @@ const (
 		"PHOTO;ENCODING=b;TYPE=JPEG:/9j/4AAQ|CATEGORIES:a,b|item4.X-ABDATE:2001-01-01|item4.X-ABLabel:_$!<Anniversary>!$_"
 	version4Card = `VERSION:4.0|FN;LANGUAGE=en:Ben Test|TEL;VALUE=uri;PREF=1;TYPE="voice,home":tel:+1-555|ADR;LABEL="Old";GEO="geo:1,2":;;Old;;;;|` +
 		"BDAY;VALUE=text:circa 1800|NOTE;LANGUAGE=de:a|NOTE:b"
+	labelledCard = "VERSION:3.0|FN:A|ADR;TYPE=HOME:;;A;;;;|ADR;TYPE=HOME:;;B;;;;|ADR;TYPE=WORK,PREF:;;C;;;;|g.ADR:;;D;;;;|" +
+		"LABEL;TYPE=HOME:A|LABEL;TYPE=home:B|LABEL;TYPE=WORK:C|g.LABEL:D|g.X-ABADR:gb"
 )
 
 func parseEditedCard(lines string) *contentline.Component {
@@ -74,6 +77,12 @@ func TestUpdate_RewritesOnlyWhatDiffers(t *testing.T) {
 			`-item3.ADR;type=WORK:Box 5;Rear;1 Mill Lane\nFloor 2;Exampleton;;EX1;UK|+item3.ADR;type=WORK:Box 5;Rear;1 Mill Lane\nFloor 2;Bath;;EX1;UK`},
 		{"formatted address", version4Card, func(f *Fields) { f.Lists[Addresses][0].Parts[0] = "New" },
 			`-ADR;LABEL="Old";GEO="geo:1,2":;;Old;;;;|+ADR;GEO="geo:1,2":;;New;;;;`},
+		{"address with a LABEL", labelledCard, func(f *Fields) { f.Lists[Addresses][1].Parts[0] = "New" },
+			"-ADR;TYPE=HOME:;;B;;;;|-LABEL;TYPE=home:B|+ADR;TYPE=HOME:;;New;;;;"},
+		{"removed address with a LABEL", labelledCard, func(f *Fields) { f.Lists[Addresses][2] = Entry{} }, "-ADR;TYPE=WORK,PREF:;;C;;;;|-LABEL;TYPE=WORK:C"},
+		{"removed address with a LABEL in its group", labelledCard, func(f *Fields) { f.Lists[Addresses][3] = Entry{} }, "-g.ADR:;;D;;;;|-g.LABEL:D|-g.X-ABADR:gb"},
+		{"new kind of an address with a LABEL", labelledCard, func(f *Fields) { f.Lists[Addresses][0].Kind = "work" },
+			"-ADR;TYPE=HOME:;;A;;;;|-LABEL;TYPE=HOME:A|+ADR;TYPE=work:;;A;;;;|+LABEL;TYPE=work:A"},
 		{"year of birth", appleCard, func(f *Fields) { f.Birthday.Year = 1980 }, "-BDAY;X-APPLE-OMIT-YEAR=1604:1604-02-29|+BDAY:1980-02-29"},
 		{"no year in 3.0", "VERSION:3.0|FN:A", func(f *Fields) { f.Birthday = Birthday{0, 4, 12} }, "+BDAY;X-APPLE-OMIT-YEAR=1604:1604-04-12"},
 		{"no year in 4.0", version4Card, func(f *Fields) { f.Birthday = Birthday{0, 4, 12} }, "-BDAY;VALUE=text:circa 1800|+BDAY:--0412"},
@@ -85,6 +94,55 @@ func TestUpdate_RewritesOnlyWhatDiffers(t *testing.T) {
 		isChanged := Update(card, f, editTime)
 		if got := changedLines(file, string(card.BytesSpelledAs([]byte(file)))); got != c.want || isChanged != (c.want != "") {
 			t.Errorf("%s: changed=%v\ngot  %s\nwant %s", c.name, isChanged, got, c.want)
+		}
+	}
+}
+
+func TestUpdate_KeepsTheDisplayName(t *testing.T) {
+	for _, c := range []struct{ name, full, given, family, want string }{
+		{"Smith;Ben", "Benjamin Smith", "Benjamin", "Smith", "Benjamin Smith"},
+		{"Smith;Ben", "Benjamin Smith", "Ben", "Jones", "Benjamin Jones"},
+		{"Smith;Jane", "Mum", "Jane", "Jones", "Mum"},
+		{"Smith;Jane", "Aunt Jane", "Janet", "Jones", "Aunt Janet"},
+		{"Smith;Jane", "SMITH Jane (choir)", "Jane", "Jones", "Jones Jane (choir)"},
+		{"Smith;Jane", "Smith, Jane (choir)", "Jane", "", "Jane (choir)"},
+		{";Jane", "Jane (choir)", "Jane", "Smith", "Jane Smith (choir)"},
+		{";Jane;Mary", "Jane Mary", "Jane", "Smith", "Jane Mary Smith"},
+		{"Johnson;John", "Johnson John (work)", "Jack", "Johnson", "Johnson Jack (work)"},
+		{"Smith;Zoë", "Zoe\u0308 Smith (work)", "Ann", "Smith", "Ann Smith (work)"},
+		{"王;伟", "王伟", "芳", "王", "王芳"},
+	} {
+		card := parseEditedCard("VERSION:3.0|N:" + c.name + "|FN:" + c.full)
+		f := ReadFields(card)
+		f.GivenName, f.FamilyName = c.given, c.family
+		Update(card, f, editTime)
+		if got := card.FirstProperty("FN").Text(); got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
+
+// The merge takes a fraction of a second. It takes minutes if it searches the list for each entry.
+func TestRebase_HandlesVeryManyEntries(t *testing.T) {
+	var stored []Entry
+	for i := range 100_000 {
+		stored = append(stored, entry("", strconv.Itoa(i)))
+	}
+	done := make(chan []Entry, 2)
+	go func() {
+		for _, base := range [][]Entry{stored, nil} {
+			merged, _ := rebaseEntries(base, stored, append(slices.Clone(stored), entry("", "new")))
+			done <- merged
+		}
+	}()
+	for range 2 {
+		select {
+		case merged := <-done:
+			if len(merged) != len(stored)+1 {
+				t.Errorf("got %d entries", len(merged))
+			}
+		case <-time.After(10 * time.Second):
+			t.Fatal("the merge has not finished")
 		}
 	}
 }

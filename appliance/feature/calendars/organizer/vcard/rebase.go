@@ -40,29 +40,48 @@ func rebaseEntries(base, mine, theirs []Entry) (merged []Entry, isConflict bool)
 		return theirs, false
 	}
 	merged = slices.Clone(theirs)
-	unmatched := slices.Clone(theirs)
+	unmatched := entryPositions(theirs)
 	var orphans []Entry // the new values of entries that theirs has changed or removed
 	for i, e := range mine[:min(len(mine), len(base))] {
-		if at := slices.Index(unmatched, base[i]); at >= 0 {
-			merged[at] = e
-			unmatched[at] = Entry{}
+		if positions := unmatched[base[i]]; len(positions) > 0 {
+			merged[positions[0]] = e
+			unmatched[base[i]] = positions[1:]
 		} else if e != base[i] {
 			orphans = append(orphans, e)
 		}
 	}
-	hasForeignEntry := slices.ContainsFunc(unmatched, func(e Entry) bool { return !e.IsEmpty() && !slices.Contains(mine, e) })
+	for _, e := range mine {
+		delete(unmatched, e)
+	}
+	hasForeignEntry := slices.ContainsFunc(theirs, func(e Entry) bool { return !e.IsEmpty() && len(unmatched[e]) > 0 })
+	inMerged := entryPositions(merged)
+	addIfMissing := func(e Entry) (isAdded bool) {
+		if e.IsEmpty() || len(inMerged[e]) > 0 {
+			return false
+		}
+		e.Label = ""
+		inMerged[e] = append(inMerged[e], len(merged))
+		merged = append(merged, e)
+		return true
+	}
 	for _, e := range orphans {
 		if e.IsEmpty() { // an entry that the user has removed may live on with another value
 			isConflict = isConflict || hasForeignEntry
-		} else if !slices.Contains(merged, e) {
+		} else if addIfMissing(e) {
 			isConflict = true
-			merged = append(merged, Entry{Kind: e.Kind, Parts: e.Parts})
 		}
 	}
 	for _, e := range mine[min(len(mine), len(base)):] {
-		if !e.IsEmpty() && !slices.Contains(merged, e) {
-			merged = append(merged, Entry{Kind: e.Kind, Parts: e.Parts})
-		}
+		addIfMissing(e)
 	}
 	return merged, isConflict
+}
+
+// entryPositions returns the indexes at which each entry occurs, in ascending order.
+func entryPositions(entries []Entry) map[Entry][]int {
+	positions := map[Entry][]int{}
+	for i, e := range entries {
+		positions[e] = append(positions[e], i)
+	}
+	return positions
 }
