@@ -221,11 +221,15 @@ func (e *Editor) Update(f EventFields, scope EditScope) error {
 		if err := e.updateFields(old, f, isSeries); err != nil {
 			return err
 		}
-		if !setsEnd || f.Repeat == RepeatNever {
+		if f.Repeat == RepeatNever || (!setsEnd && !isSeries) {
 			return nil
 		}
-		if _, ok := e.onlyRule(); !ok {
+		rule, ok := e.onlyRule()
+		if !ok {
 			return nil
+		}
+		if !setsEnd {
+			return e.keepRepeatUntil(rule, old, f)
 		}
 		if err := e.setRepeatUntil(f.RepeatUntil); err != nil {
 			return err

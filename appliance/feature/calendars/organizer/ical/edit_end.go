@@ -1,6 +1,7 @@
 package ical
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -65,8 +66,31 @@ func (e *Editor) readRepeatUntil() time.Time {
 	return dateFormat.wallClock(series.format.tz.toInstant(last, newZoneConversionBudget()).In(e.opt.ViewerZone))
 }
 
+// keepRepeatUntil restores the end of a series that an edit from old to f has moved to other days.
+// A move by less than one interval, such as from Tuesday to Wednesday, takes the end along if the
+// series would otherwise lose its last occurrence.
+func (e *Editor) keepRepeatUntil(rule rrule.Rule, old, f EventFields) error {
+	oldDay := dateFormat.wallClock(old.Start.In(e.opt.ViewerZone))
+	newDay := dateFormat.wallClock(f.Start.In(e.opt.ViewerZone))
+	if f.RepeatUntil.IsZero() || newDay.Equal(oldDay) {
+		return nil
+	}
+	step := repeatIntervals[splitRule(e.main.FirstProperty("RRULE")).frequency()]
+	oneIntervalLater := oldDay.AddDate(0, rule.Interval()*step.months, rule.Interval()*step.days)
+	switch movedEnd := e.readRepeatUntil(); {
+	case movedEnd.Equal(f.RepeatUntil):
+		return nil
+	case movedEnd.After(f.RepeatUntil) && newDay.Before(oneIntervalLater):
+		return nil
+	case newDay.After(f.RepeatUntil) && newDay.After(oldDay):
+		return ErrEndBeforeStart
+	}
+	return e.setRepeatUntil(f.RepeatUntil)
+}
+
 // setRepeatUntil makes the series end with the day lastDay, or never if that is zero. It removes the
-// exceptions and the additional dates that lie beyond the end.
+// exceptions and the additional dates that lie beyond the end. An occurrence that has been moved
+// across the end, in either direction, stays.
 func (e *Editor) setRepeatUntil(lastDay time.Time) error {
 	rule := e.main.FirstProperty("RRULE")
 	if lastDay.IsZero() {
@@ -74,17 +98,73 @@ func (e *Editor) setRepeatUntil(lastDay time.Time) error {
 		return nil
 	}
 	series, end := e.seriesStart(), e.endOfDay(lastDay)
+	moved := e.slotsMovedBeforeEnd(lastDay)
+	e.main.ReplaceProperty(withRuleEnd(rule, ""))
+	end = e.extendEnd(end, moved)
 	if !series.wallClock.Before(end) {
 		return ErrEndBeforeStart
 	}
 	e.main.ReplaceProperty(withRuleEnd(rule, series.untilPart(end)))
-	isKept := func(slot time.Time) bool { return slot.Before(end) }
-	e.keepDates("RDATE", isKept)
-	e.keepExceptions(isKept)
+	e.keepDates("RDATE", func(slot time.Time) bool { return slot.Before(end) })
+	e.keepExceptions(func(slot time.Time) bool { return slot.Before(end) || moved[slot.Unix()] })
+	for _, unix := range slices.Sorted(maps.Keys(moved)) {
+		if slot := time.Unix(unix, 0).UTC(); !slot.Before(end) {
+			e.addDate("RDATE", slot) // clients ignore an exception for which the series has no occurrence
+		}
+	}
 	if !e.hasVisibleOccurrence() {
 		return ErrEndBeforeStart
 	}
 	return nil
+}
+
+// slotsMovedBeforeEnd finds the occurrences that start on or before lastDay although the series
+// gives them a later day. It returns their original wall-clock times, as Unix times.
+func (e *Editor) slotsMovedBeforeEnd(lastDay time.Time) map[int64]bool {
+	viewer := timeZone{loc: e.opt.ViewerZone}
+	endInstant := viewer.toInstant(lastDay.Add(day), newZoneConversionBudget())
+	var candidates []Occurrence
+	movesFollowing := false
+	for _, p := range e.exceptions() {
+		n := e.entryParser.parseEntry(p)
+		if n.hasStart {
+			candidates = append(candidates, e.firstOccurrence(&n))
+			movesFollowing = movesFollowing || n.changesFuture
+		}
+	}
+	if movesFollowing {
+		lastYear, _ := e.occurrencesOf(endInstant.AddDate(-1, 0, 0), endInstant, maxCountedOccurrences, e.calendar)
+		candidates = append(candidates, lastYear...)
+	}
+	series, end := e.seriesStart(), e.endOfDay(lastDay)
+	slots := map[int64]bool{}
+	for _, o := range candidates {
+		slot := series.wallClockOf(o.originalStart)
+		if !o.Cancelled && o.Start.Before(endInstant) && !slot.Before(end) {
+			slots[slot.Unix()] = true
+		}
+	}
+	return slots
+}
+
+// extendEnd returns the wall-clock time end, extended over the next occurrences of the series for
+// as long as they are among slots. The series thus stays a plain rule if its last event was moved.
+func (e *Editor) extendEnd(end time.Time, slots map[int64]bool) time.Time {
+	rule, ok := e.onlyRule()
+	if !ok || len(slots) == 0 {
+		return end
+	}
+	start, budget := e.seriesStart().wallClock, rrule.Budget(maxExpansionStepsPerEvent)
+	if slots[start.Unix()] {
+		end = start.Add(time.Second)
+	}
+	for slot := range rule.Between(start, end, latestTime, &budget) {
+		if !slots[slot.Unix()] {
+			break
+		}
+		end = slot.Add(time.Second)
+	}
+	return end
 }
 
 // endOfDay returns the wall-clock time of the series at which a day ends for the viewer.

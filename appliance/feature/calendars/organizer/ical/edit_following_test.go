@@ -145,6 +145,56 @@ func TestEditor_RepeatUntil(t *testing.T) {
 	}
 }
 
+func TestEditor_MovedSeriesKeepsItsEnd(t *testing.T) {
+	const first = "20260317T180000Z"
+	for _, c := range []struct {
+		rule string
+		days int
+		want string
+		err  error
+	}{
+		{";UNTIL=20260324T225959Z", -14, "3.3. 19-20 Choir, 10.3. 19-20 Choir, 17.3. 19-20 Choir, 24.3. 19-20 Choir", nil},
+		{";COUNT=2", -7, "10.3. 19-20 Choir, 17.3. 19-20 Choir, 24.3. 19-20 Choir", nil},
+		{";COUNT=3", 7, "24.3. 19-20 Choir, 31.3. 19-20 Choir", nil},
+		{";UNTIL=20260330T215959Z", -1, "16.3. 19-20 Choir, 23.3. 19-20 Choir, 30.3. 19-20 Choir", nil},
+		{";COUNT=2", 14, "", ErrEndBeforeStart},
+		// A move by less than one interval keeps the last event.
+		{";UNTIL=20260324T225959Z", 1, "18.3. 19-20 Choir, 25.3. 19-20 Choir", nil},
+		{";INTERVAL=2;COUNT=2", 7, "24.3. 19-20 Choir, 7.4. 19-20 Choir", nil},
+	} {
+		calendar := parseCompactCalendar(weeklyChoir + c.rule)
+		e := mustEdit(t, calendar, first)
+		f := e.EventFields()
+		shift(c.days, 0)(&f)
+		err := e.Update(f, AllOccurrences)
+		if got := firstOccurrences(t, calendar); !errors.Is(err, c.err) || (err == nil && got != c.want) {
+			t.Errorf("%s moved by %d days: %v, %s", c.rule, c.days, err, got)
+		}
+	}
+}
+
+func TestEditor_RepeatUntilKeepsEventsMovedBeforeTheEnd(t *testing.T) {
+	const moved = " DTSTART:20260323T100000Z DURATION:PT1H SUMMARY:Own"
+	for _, c := range []struct{ event, id, want, lines string }{
+		{weeklyChoir + " | RECURRENCE-ID:20260324T180000Z" + moved, secondChoir, "17.3. 19-20 Choir, 23.3. 11-12 Own", "UNTIL=20260324T180000Z !RDATE"},
+		{weeklyChoir + " | RECURRENCE-ID:20260331T170000Z" + moved, "", "17.3. 19-20 Choir, 23.3. 11-12 Own", "RDATE;TZID=Europe/Berlin:20260331T190000 !EXDATE"},
+		{weeklyChoir + " RDATE:20260326T180000Z | RECURRENCE-ID:20260326T180000Z" + moved, "", "17.3. 19-20 Choir, 23.3. 11-12 Own", "RDATE"},
+		{"DTSTART:20260317 RRULE:FREQ=WEEKLY | RECURRENCE-ID:20260324 DTSTART:20260323", "", "17.3.-18.3. , 23.3.-24.3. ", "UNTIL=20260324"},
+		{weeklyChoir + " | RECURRENCE-ID;RANGE=THISANDFUTURE:20260324T180000Z DTSTART:20260315T100000Z DURATION:PT1H SUMMARY:Own", "",
+			"15.3. 11-12 Own, 17.3. 19-20 Choir, 22.3. 11-12 Own", ""},
+	} {
+		calendar := parseCompactCalendar(c.event)
+		e := mustEdit(t, calendar, c.id)
+		f := e.EventFields()
+		until(3, 23)(&f)
+		if err := e.Update(f, ThisOccurrence); err != nil || firstOccurrences(t, calendar) != c.want {
+			t.Errorf("%s: %v, %s", c.event, err, firstOccurrences(t, calendar))
+			continue
+		}
+		assertLines(t, calendar, c.lines)
+	}
+}
+
 func TestSupersede_KeepsDeletedExceptionHidden(t *testing.T) {
 	old := parseCompactCalendar(weeklyChoir + " SEQUENCE:2 EXDATE:20260324T180000Z | RECURRENCE-ID:20260324T180000Z DTSTART:20260325T100000Z")
 	want := firstOccurrences(t, old)

@@ -27,6 +27,9 @@ func (r Rule) IsEndless() bool { return r.count == 0 && r.Until.IsZero() }
 // Count returns the rule's COUNT, or 0 if it has none.
 func (r Rule) Count() int { return r.count }
 
+// Interval returns the rule's INTERVAL, which is 1 by default.
+func (r Rule) Interval() int { return max(r.interval, 1) }
+
 // Between yields, in order, the occurrences in the range [from, to] of a rule that begins at start.
 // The start itself is not yielded, although it counts as the first occurrence. The sequence ends
 // early if the budget is exhausted.
