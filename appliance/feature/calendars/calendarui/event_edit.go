@@ -171,8 +171,7 @@ func (or *organizerRequest) handleOutdatedForm(form *page.Form) error {
 	typed, ref := eventValues(form.Values), or.requestedEvent()
 	e, err := or.openEvent(ref)
 	if errors.Is(err, space.ErrNotFound) && chosenOccurrenceScope(form) == ical.ThisAndFollowing { // an earlier submission has split the series
-		following := organizer.EventRef{CalendarName: typed["calendar"], ItemName: organizer.FollowingItemName(ref, form.Get("etag"))}
-		if found := or.findOccurrence(following, typed["start-date"]); found != nil {
+		if found := or.openFollowing(form); found != nil {
 			e, err = found, nil
 		}
 	}
@@ -197,6 +196,20 @@ func (or *organizerRequest) handleOutdatedForm(form *page.Form) error {
 	setFormVersion(form, e)
 	form.Error = or.Translate("event.conflict")
 	return or.renderEventForm(form, e, conflicts...)
+}
+
+// openFollowing opens the series that has been split off at the occurrence of an outdated form. It
+// prefers the occurrence on the form's date, and returns nil if there is no such series.
+func (or *organizerRequest) openFollowing(form *page.Form) *organizer.EditableEvent {
+	following, err := or.Organizer.FindFollowing(or.R.Context(), or.userFiles, or.requestedEvent(), form.Get("etag"))
+	if err != nil {
+		return nil
+	}
+	if e := or.findOccurrence(following, form.Values["start-date"]); e != nil {
+		return e
+	}
+	e, _ := or.openEvent(following) // nil on error
+	return e
 }
 
 // findOccurrence opens the occurrence of an event that starts on the given date. It returns nil if

@@ -123,6 +123,45 @@ func TestSeries_UndoKeepsLaterEdit(t *testing.T) {
 	}
 }
 
+func TestSeries_OutdatedDeleteNoticesASplit(t *testing.T) {
+	for _, hasEditBetween := range []bool{false, true} {
+		e := newTestEnv(t)
+		e.putAsApp("choir", choir)
+		must(e.organizer.CreateCollection(t.Context(), e.files, organizer.KindCalendar, "Family", nil))
+		outdated := e.form(e.editPage("2026-03-24"), "/calendar/delete")
+		if hasEditBetween {
+			e.editForm("2026-04-07").submit("@event.saved", "location", "Hall")
+		}
+		e.editForm("2026-03-24").submit("@event.saved", "scope", "following", "title", "Band", "calendar", "Family")
+		pagetest.WantNo(t, outdated.submit("@event.missing", "scope", "following"), "/calendar/undo")
+	}
+}
+
+func TestSeries_UndoNeedsTheLaterPart(t *testing.T) {
+	e := newTestEnv(t)
+	e.putAsApp("choir", choir)
+	must(e.organizer.CreateCollection(t.Context(), e.files, organizer.KindCalendar, "Family", nil))
+	body := e.editForm("2026-03-24").submit("@event.saved", "scope", "following", "title", "Band")
+	e.editForm("2026-03-24").submit("@event.saved", "scope", "all", "calendar", "Family")
+	before := e.stored("Personal")
+	e.form(body, "/calendar/undo").submit("@event.error.undo")
+	if e.stored("Personal") != before {
+		t.Errorf("the earlier part has changed:\n%s", e.stored("Personal"))
+	}
+}
+
+func TestSeries_SecondSplitOpensTheLaterPart(t *testing.T) {
+	e := newTestEnv(t)
+	e.putAsApp("choir", choir)
+	must(e.organizer.CreateCollection(t.Context(), e.files, organizer.KindCalendar, "Family", nil))
+	outdated := e.editForm("2026-03-24")
+	e.editForm("2026-03-24").submit("@event.saved", "scope", "following", "calendar", "Family", "start-date", "2026-03-26", "end-date", "2026-03-26")
+	body := outdated.submit("@event.conflict", "scope", "following", "title", "Band")
+	e.form(body, "/calendar/event").submit("@event.saved")
+	pagetest.Want(t, e.stored("Family"), "SUMMARY:Band")
+	e.assertTuesdays(choirListed, "", "")
+}
+
 func TestSeries_SplitKeepsConcurrentChange(t *testing.T) {
 	e := newTestEnv(t)
 	e.putAsApp("choir", choir)

@@ -129,7 +129,7 @@ func (e *EditableEvent) Save(ctx context.Context, f ical.EventFields, scope ical
 		change.PreviousETag = e.ETag
 	}
 	if changes {
-		err = e.write(ctx)
+		err = e.writeUnlessSplit(ctx)
 	}
 	change.Changed = e.version()
 	return change, err
@@ -168,15 +168,45 @@ func (e *EditableEvent) moveTo(ctx context.Context, calendar string) error {
 // write stores the content, and sets e.ETag to its version. It also succeeds if another request, such
 // as that of a double click, has just stored the same content.
 func (e *EditableEvent) write(ctx context.Context) error {
-	if !e.isOutdated {
-		written, err := e.organizer.Put(ctx, e.collection.Files, e.collection, e.Ref.ItemName, e.content.Bytes(), Preconditions{IfMatch: []string{e.ETag}})
-		if err == nil {
-			e.ETag = written.Info.ETag()
-		}
-		if !errors.Is(err, space.ErrPrecondition) {
-			return err
-		}
+	err := e.put(ctx)
+	if errors.Is(err, space.ErrPrecondition) {
+		return e.acceptSameContent(ctx)
 	}
+	return err
+}
+
+// writeUnlessSplit is like write, but does not mistake another request's split for a repeated
+// request. A split leaves the same content as an end of the series, but its later events still exist.
+func (e *EditableEvent) writeUnlessSplit(ctx context.Context) error {
+	err := e.put(ctx)
+	if !errors.Is(err, space.ErrPrecondition) {
+		return err
+	}
+	_, err = e.organizer.FindFollowing(ctx, e.files, e.Ref, e.ETag)
+	switch {
+	case err == nil:
+		return space.ErrPrecondition
+	case errors.Is(err, space.ErrNotFound):
+		return e.acceptSameContent(ctx)
+	}
+	return err
+}
+
+// put replaces the opened version with the content, and sets e.ETag to the new version.
+func (e *EditableEvent) put(ctx context.Context) error {
+	if e.isOutdated {
+		return space.ErrPrecondition
+	}
+	written, err := e.organizer.Put(ctx, e.collection.Files, e.collection, e.Ref.ItemName, e.content.Bytes(), Preconditions{IfMatch: []string{e.ETag}})
+	if err == nil {
+		e.ETag = written.Info.ETag()
+	}
+	return err
+}
+
+// acceptSameContent sets e.ETag to the current version if that has the content already. Otherwise
+// it returns [space.ErrPrecondition].
+func (e *EditableEvent) acceptSameContent(ctx context.Context) error {
 	etag, err := e.organizer.findSameEvent(ctx, e.collection, e.Ref.ItemName, e.content)
 	if err == nil {
 		e.ETag = etag
@@ -201,7 +231,7 @@ func (e *EditableEvent) Delete(ctx context.Context, scope ical.EditScope) (chang
 	}
 	change.PreviousCalendar = e.Ref.CalendarName
 	change.PreviousETag = e.ETag
-	err = e.write(ctx)
+	err = e.writeUnlessSplit(ctx)
 	change.Changed = e.version()
 	return change, err
 }

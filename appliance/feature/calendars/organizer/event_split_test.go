@@ -49,11 +49,18 @@ func newSplitEnv(t *testing.T) (*testEnv, *interceptingStore) {
 
 // renameFollowing renames the series from its second week on.
 func (e *testEnv) renameFollowing(ctx context.Context) error {
+	return saveFollowing(ctx, e.openSecondWeek(ctx), "Band", "Personal")
+}
+
+func (e *testEnv) openSecondWeek(ctx context.Context) *organizer.EditableEvent {
 	ref := organizer.EventRef{CalendarName: "Personal", ItemName: "choir.ics", OccurrenceID: "20260401T100000Z"}
-	event := must(e.OpenEvent(ctx, e.files, ref, ical.EditOptions{ViewerZone: time.UTC, HomeZone: time.UTC, Now: e.store.Now()}))
+	return must(e.OpenEvent(ctx, e.files, ref, ical.EditOptions{ViewerZone: time.UTC, HomeZone: time.UTC, Now: e.store.Now()}))
+}
+
+func saveFollowing(ctx context.Context, event *organizer.EditableEvent, title, calendar string) error {
 	f := event.EventFields()
-	f.Title = "Band"
-	_, err := event.Save(ctx, f, ical.ThisAndFollowing, "Personal")
+	f.Title = title
+	_, err := event.Save(ctx, f, ical.ThisAndFollowing, calendar)
 	return err
 }
 
@@ -99,4 +106,32 @@ func TestSplit_SurvivesADoubleClick(t *testing.T) {
 	}
 	requireErrorIs(t, e.renameFollowing(t.Context()), nil)
 	assertEqual(t, e.seriesTitles(), "Choir Band Band")
+}
+
+func TestSplit_KeepsTheLaterPartOfAnotherRequest(t *testing.T) {
+	for _, calendar := range []string{"Personal", "Family"} {
+		e, store := newSplitEnv(t)
+		must(e.CreateCollection(t.Context(), e.files, organizer.KindCalendar, "Family", nil))
+		store.hook = func(func() error) error { return context.DeadlineExceeded }
+		requireErrorIs(t, e.renameFollowing(t.Context()), organizer.ErrSplitIncomplete)
+		requireErrorIs(t, saveFollowing(t.Context(), e.openSecondWeek(t.Context()), "Dance", calendar), space.ErrPrecondition)
+		assertEqual(t, e.seriesTitles(), "Choir Band Band")
+	}
+}
+
+func TestSplit_RemovesOnlyItsOwnLaterPart(t *testing.T) {
+	e, _ := newSplitEnv(t)
+	slow := e.openSecondWeek(t.Context())
+	requireErrorIs(t, e.renameFollowing(t.Context()), nil)
+	e.writeRawFile(splitSeriesPath, eventWithLine("choir", "Phone", "RRULE:FREQ=WEEKLY;COUNT=1"))
+	requireErrorIs(t, saveFollowing(t.Context(), slow, "Band", "Personal"), space.ErrPrecondition)
+	assertEqual(t, e.seriesTitles(), "Phone Band Band")
+}
+
+func TestDeleteFollowing_NoticesAConcurrentSplit(t *testing.T) {
+	e, _ := newSplitEnv(t)
+	slow := e.openSecondWeek(t.Context())
+	requireErrorIs(t, e.renameFollowing(t.Context()), nil)
+	_, err := slow.Delete(t.Context(), ical.ThisAndFollowing)
+	requireErrorIs(t, err, space.ErrPrecondition)
 }

@@ -29,7 +29,7 @@ type EventChange struct {
 
 // UndoEventChange gives an event its former content and calendar, and deletes a series that was
 // split off. It changes nothing and returns [space.ErrPrecondition] or [space.ErrNotFound] if one of
-// them has been edited since. Repeating it, also after a failure, is safe.
+// them has been edited, moved or deleted since. Repeating it, also after a failure, is safe.
 func (o *Organizer) UndoEventChange(ctx context.Context, files *space.FS, change EventChange, now time.Time) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), splitTimeout)
 	defer cancel()
@@ -43,6 +43,11 @@ func (o *Organizer) UndoEventChange(ctx context.Context, files *space.FS, change
 	added, err := o.readAddedSeries(ctx, files, change.Added)
 	if err != nil {
 		return err
+	}
+	// An earlier Undo restores the content before it removes the added series. If the content is not
+	// restored yet, someone else has moved or deleted that series.
+	if change.Added.ItemName != "" && added == nil && e.ETag == change.Changed.ETag {
+		return space.ErrPrecondition
 	}
 	if e.Ref.CalendarName == change.Changed.CalendarName {
 		if err := e.restoreContent(ctx, change, now); err != nil {
