@@ -26,7 +26,7 @@ func (c *Config) printEncryptionHint() {
 		if v, _ := disk.VolumeOf(os.DirFS("/"), dir); v.DeviceName != "" {
 			device = "/dev/" + v.DeviceName
 		}
-		c.printLine("To let the box encrypt its data when your circle turns on locking, run: sudo tune2fs -O encrypt %s", device)
+		c.printLine("Optional: if your circle wants disk encryption, first run: sudo tune2fs -O encrypt %s", device)
 		c.printLine("If tune2fs says that the device is busy, run it while the disk is not mounted, for example from a rescue system.")
 	case errors.Is(err, fscrypt.ErrNoKernelSupport), errors.Is(err, fscrypt.ErrUnsupportedFileSystem):
 		c.printLine("The box cannot encrypt its data, because the %v. To protect the data from theft, use this system's disk encryption.", err)

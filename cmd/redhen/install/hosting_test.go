@@ -108,6 +108,17 @@ func TestInstall_StartsTheBoxAgainIfHostingCannotBeTurnedOff(t *testing.T) {
 	}
 }
 
+func TestInstall_DoesNotRepeatHintsWhenItOnlyTurnsOnHosting(t *testing.T) {
+	m := newHostingMachine(t)
+	m.writeFile("/etc/ufw/ufw.conf", "ENABLED=yes\n")
+	m.install(HostingUnchanged)
+	m.HTTPAddr = ""
+	m.install(HostingOn)
+	if said := m.out.String(); strings.Contains(said, "ufw allow") || !strings.Contains(said, "runs as root") {
+		t.Errorf("it said %s", said)
+	}
+}
+
 func TestInstall_NamesThePortsIfUfwIsOn(t *testing.T) {
 	m := newFakeMachine(t, true)
 	for setting, want := range map[string]bool{"ENABLED=no": false, "ENABLED=yes": true} {

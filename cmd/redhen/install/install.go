@@ -85,6 +85,7 @@ func Install(ctx context.Context, c Config) error {
 	if err := cmp.Or(c.checkCanInstall(), c.checkCanHost()); err != nil {
 		return err
 	}
+	wasInstalled := c.fileExists(SystemdUnitPath)
 	if err := c.writeFiles(); err != nil {
 		return err
 	}
@@ -94,14 +95,25 @@ func Install(ctx context.Context, c Config) error {
 	if err := c.switchHosting(ctx, BinaryPath); err != nil {
 		return err
 	}
-	c.printEncryptionHint()
+	if err := c.enableAndStart(ctx); err != nil {
+		return err
+	}
+	c.printHosting()
+	if wasInstalled && c.changesOnlyHosting() {
+		return nil // the installation has printed the hints
+	}
 	c.printUfwHint()
+	c.printEncryptionHint()
+	return nil
+}
+
+// enableAndStart makes the box start at boot, and restarts it now if systemd is running.
+func (c *Config) enableAndStart(ctx context.Context) error {
 	if !c.fileExists(systemdRuntimeDir) {
 		if err := c.enableUnitBySymlink(); err != nil {
 			return err
 		}
 		c.printLine("Installed. systemd is not running, so the box will start at the next boot.")
-		c.printHosting()
 		return nil
 	}
 	for _, args := range [][]string{{"daemon-reload"}, {"enable", "redhen.service"}, {"restart", "redhen.service"}} {
@@ -109,8 +121,8 @@ func Install(ctx context.Context, c Config) error {
 			return err
 		}
 	}
-	c.printLine("The box is running and will start at boot. Its data is in %s.", StateDir)
-	c.printHosting()
+	c.printLine("The box is starting, and will also start at boot. Its data is in %s.", StateDir)
+	c.printLine("Give it a minute, and then open this machine's address in a browser. A new box shows its address and setup code in: journalctl -u redhen")
 	return nil
 }
 
