@@ -107,8 +107,8 @@ func describeStatus(tr *i18n.Translator, o *service.ProgramOverview, places []pl
 	}
 	switch ready := sentences[hosting.StateReady]; {
 	case active != nil:
-		if ready == nil && sentences[hosting.StatePreparing] == nil {
-			ready = []string{tr.Translate("program.status.no-standby")}
+		if ready == nil {
+			ready = slices.Concat([]string{tr.Translate("program.status.no-standby")}, sentences[hosting.StatePreparing])
 		}
 		o.Status = strings.Join(slices.Concat(active, delays, ready, saved), " ")
 	case o.IsStopped:
