@@ -31,7 +31,7 @@ func (p *phoneBrowser) addAndEditContact(base string) {
 	p.t.Helper()
 	p.visitAndCheckPage(base, "contact-new", "/contacts/new", "First name")
 	p.fillFields("given-name", "Dora", "phone-0", "030 111")
-	p.tap("Add address")
+	p.tapElement("Add address", `(//fieldset[contains(@class, "contact-address")]//summary)[1]`) // the later ones are hidden
 	p.fillFields("address-0-town", "Bath")
 	p.tap("Save")
 	p.waitForText("@contact.added", "030 111", "Bath")
