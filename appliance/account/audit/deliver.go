@@ -16,7 +16,8 @@ const (
 	// EventPrefix starts the type of each event that this package logs. The rest is a [Kind].
 	EventPrefix = "socket-"
 	// MaxEvents is the number of these events from which the event log takes only those that are new
-	// for a user, so that they cannot displace the rest of the log.
+	// for a user, so that they cannot displace the rest of the log. A [LostDevice] is always logged,
+	// because the keeper was told so, and had to enter their password for it.
 	MaxEvents = circlestate.MaxEvents / 10
 
 	readReportInterval = 24 * time.Hour     // between two events or emails about the same kind of read
@@ -133,5 +134,5 @@ func (l *Log) isRedundant(e circlestate.Event, kind Kind, eventLog []circlestate
 			return true
 		}
 	}
-	return hasSimilar && count >= MaxEvents
+	return hasSimilar && count >= MaxEvents && kind != LostDevice
 }

@@ -77,3 +77,20 @@ func TestNotices_IncludeRecordThatIsDeliveredMeanwhile(t *testing.T) {
 		t.Errorf("the new notice is missing: %+v", notices)
 	}
 }
+
+func TestIsRedundant_KeepsEveryLostDeviceInAFullLog(t *testing.T) {
+	event := func(kind Kind, since string) circlestate.Event {
+		return circlestate.Event{Type: EventPrefix + string(kind), Attrs: map[string]string{"name": "robin", "box": "mill", "since": since}}
+	}
+	l := &Log{cfg: Config{Now: time.Now}}
+	full := append(slices.Repeat([]circlestate.Event{event(AppPassword, "1")}, MaxEvents), event(LostDevice, "1"))
+	if l.isRedundant(event(LostDevice, "2"), LostDevice, full) {
+		t.Error("another lost device is not logged")
+	}
+	if !l.isRedundant(event(LostDevice, "1"), LostDevice, full) {
+		t.Error("the same lost device is logged twice")
+	}
+	if !l.isRedundant(event(AppPassword, "2"), AppPassword, full) {
+		t.Error("other events are not limited")
+	}
+}
