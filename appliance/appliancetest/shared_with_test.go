@@ -141,9 +141,10 @@ func TestSharedWith_StopsEveryKindAtEveryBox(t *testing.T) {
 
 		stoppable := []string{
 			"Wedding &lt;b&gt;", "Deleted album", "Taxes", "Old folder", "will.txt", "@shared-with.photos", "Family", "Neighbours",
-			"Old calendar", "Egg blog", "pails", "wiki", "@shared-with.invitation.named",
+			"Old calendar", "Egg blog", "pails", "wiki",
 		}
 		remaining := []string{"Choir trip", "Rehearsals", "Recipes", "flyer.txt", "Family", "Egg blog", "@shared-with.circle", "@shared-with.added-photos.one"}
+		remaining = append(remaining, "@shared-with.invitation.named") // it may be for a namesake
 		page.Get("/circle/people/robin").Click("@shared-with.link-text").WantText("@shared-with.title|name=The person robin")
 		before := page.Get("/shared").Click("@shared-with.people.teaser").Click("The person robin")
 		before.WantNo("Not for Anna", "Kim", "@shared-with.keeper", "@shared-with.incomplete")
@@ -155,7 +156,7 @@ func TestSharedWith_StopsEveryKindAtEveryBox(t *testing.T) {
 		}
 
 		after := before.Submit("@shared-with.stop.yes")
-		after.WantText("@shared-with.done|n=13", "@shared-with.done.program|title=wiki", "@shared-with.done.remaining", "@shared-with.nothing")
+		after.WantText("@shared-with.done|n=12", "@shared-with.done.program|title=wiki", "@shared-with.done.remaining", "@shared-with.nothing")
 		after.WantNo("@shared-with.done.pending", "@shared-with.done.offline.one", "@shared-with.stop.yes")
 		pagetest.Want(t, listWithID(after, "remaining"), remaining...)
 
@@ -174,7 +175,7 @@ func TestSharedWith_StopsEveryKindAtEveryBox(t *testing.T) {
 		}
 		_, isAgainOpen := mill.Circle().LookupInvitation(again.Code)
 		_, isKimsOpen := mill.Circle().LookupInvitation(forKim.Code)
-		if isAgainOpen || !isKimsOpen {
+		if !isAgainOpen || !isKimsOpen {
 			t.Errorf("Robin's invitation is open: %v, and Kim's: %v", isAgainOpen, isKimsOpen)
 		}
 		page.Get("/shared/people/bert").WantText("@shared-with.keeper.text|name=The person bert")
@@ -202,5 +203,40 @@ func TestSharedWith_SaysWhereSharingHasNotStopped(t *testing.T) {
 		mill.LoggedInBrowser("anna").PostForm(sharedWithRobin).WantText("@shared-with.done|n=2", "@shared-with.done.offline.one|boxes=elm")
 		elm.Machine.SetUnplugged(false)
 		v.WaitUntil("the third box has caught up", 5*time.Minute, func() bool { return robin.received(elm) == "" })
+	})
+}
+
+func TestSharedWith_KeepsInvitationOfNamesakeAndNamesLinkOfSite(t *testing.T) {
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, ctx, mill := v.T, v.T.Context(), boxes[0]
+		anna := newSharer(t, mill, "anna")
+		namesake := testkit.Value(mill.Circle().InviteUser(ctx, anna.id, "robin2", "The person robin"))
+		blog := testkit.Value(sitesOf(mill).Create(ctx, anna.id, site.CreateOptions{Title: "Egg blog"}))
+		must(t, sitesOf(mill).SetAudience(ctx, anna.id, blog.Name, circlestate.AudienceLinkHolders))
+
+		after := mill.LoggedInBrowser("anna").PostForm(sharedWithRobin)
+		if _, isOpen := mill.Circle().LookupInvitation(namesake.Code); !isOpen {
+			t.Error("the invitation of another person with the same name was revoked")
+		}
+		pagetest.Want(t, listWithID(after, "remaining"), "@shared-with.invitation.named", "@shared-with.circle-and-link")
+	})
+}
+
+func TestSharedWith_CalendarThatIsMovedBackHasNoStoppedMember(t *testing.T) {
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, ctx, mill := v.T, v.T.Context(), boxes[0]
+		anna, robin := newSharer(t, mill, "anna"), newSharer(t, mill, "robin")
+		moved := anna.collection(organizer.KindCalendar, "Football", robin)
+		testkit.Value(anna.files().Move(ctx, moved.Path, "/Football", space.MoveOptions{}))
+		page := mill.LoggedInBrowser("anna")
+		page.PostForm(sharedWithRobin).WantText("@shared-with.done.one")
+
+		testkit.Value(anna.files().Move(ctx, "/Football", moved.Path, space.MoveOptions{}))
+		for _, c := range testkit.Value(organizer.OwnCollections(ctx, anna.files(), organizer.KindCalendar)) {
+			if c.IsShared() {
+				t.Errorf("%s still has a member", c.Title)
+			}
+		}
+		page.Get(sharedWithRobin).WantNo("Football")
 	})
 }

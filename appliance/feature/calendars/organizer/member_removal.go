@@ -34,8 +34,10 @@ func (o *Organizer) RemoveMember(ctx context.Context, c Collection, member ident
 type DeletedShare struct {
 	Title string // at the time of sharing
 
+	circle      Circle
+	ref         reference
+	member      ident.AccountID
 	memberFiles *space.FS
-	propName    string
 }
 
 // DeletedShares returns an owner's deleted collections of a kind that are shared with a member. existing
@@ -49,7 +51,7 @@ func (o *Organizer) DeletedShares(ctx context.Context, owner, member ident.Accou
 	for _, ref := range refs {
 		exists := slices.ContainsFunc(existing, func(c Collection) bool { return c.NodeID == ref.folder })
 		if ref.Owner == owner && ref.Kind == kind && !exists {
-			list = append(list, DeletedShare{Title: ref.Title, memberFiles: files, propName: referencePropPrefix + sharedName(ref.folder)})
+			list = append(list, DeletedShare{Title: ref.Title, circle: o.Circle, ref: ref, member: member, memberFiles: files})
 		}
 	}
 	return list, err
@@ -58,5 +60,21 @@ func (o *Organizer) DeletedShares(ctx context.Context, owner, member ident.Accou
 // End keeps the member from opening the collection after it is restored. A folder in the trash cannot
 // be changed, so End removes the member's reference, without which no frontend finds the collection.
 func (d DeletedShare) End(ctx context.Context) (space.WriteResult, error) {
-	return d.memberFiles.SetProps(ctx, "/", map[string][]byte{d.propName: nil}, space.WriteOptions{})
+	if err := d.removeGrant(ctx); err != nil {
+		return space.WriteResult{}, err
+	}
+	return d.memberFiles.SetProps(ctx, "/", map[string][]byte{referencePropPrefix + sharedName(d.ref.folder): nil}, space.WriteOptions{})
+}
+
+// removeGrant removes the member from a folder that was moved away. It ignores a deleted folder.
+func (d DeletedShare) removeGrant(ctx context.Context) error {
+	files, err := d.circle.PersonalSpace(d.ref.Owner, d.ref.Owner, false)
+	if err != nil {
+		return err
+	}
+	folder, err := files.Locate(ctx, d.ref.folder[:])
+	if err == nil {
+		_, err = files.SetProps(ctx, folder.Path, map[string][]byte{memberPropPrefix + string(d.member): nil}, space.WriteOptions{})
+	}
+	return ignoreError(err, space.ErrNotFound)
 }

@@ -54,8 +54,9 @@ func (p *Pages) listAddedPhotos(ctx context.Context, q *page.Request, person Per
 	return []Item{item}, err
 }
 
-// listInvitations is a [Source] for the user's open invitations. One in the person's name would give
-// them a second account, and is revoked. One without a name may have gone to anybody, and remains.
+// listInvitations is a [Source] for the user's open invitations. One with the person's login name is
+// revoked. One with only their full name may be for a namesake, and one without a name may have gone to
+// anybody, so both remain.
 func (p *Pages) listInvitations(_ context.Context, q *page.Request, person Person) (items []Item, _ error) {
 	invitations, err := p.Circle.UserInvitations()
 	user := q.UserSession.Account
@@ -64,12 +65,15 @@ func (p *Pages) listInvitations(_ context.Context, q *page.Request, person Perso
 			continue
 		}
 		item := Item{Title: q.Translate("shared-with.invitation"), Detail: q.Translate("shared-with.invitation.text"), URL: "/circle", Icon: "invite"}
-		if isInvitationFor(invitation, person) {
+		switch {
+		case invitation.LoginName == person.LoginName:
 			item.Title = q.Translate("shared-with.invitation.named", "name", person.DisplayName)
 			item.Stop = func(ctx context.Context) (bool, error) {
 				return false, p.Circle.RevokeUserInvitation(ctx, invitation.SecretHash, user)
 			}
-		} else if invitation.FullName != "" || invitation.LoginName != "" {
+		case hasFullNameOf(invitation, person):
+			item.Title = q.Translate("shared-with.invitation.named", "name", invitation.FullName)
+		case invitation.FullName != "" || invitation.LoginName != "":
 			continue
 		}
 		items = append(items, item)
@@ -77,10 +81,7 @@ func (p *Pages) listInvitations(_ context.Context, q *page.Request, person Perso
 	return items, err
 }
 
-func isInvitationFor(invitation circlestate.Invite, person Person) bool {
-	if invitation.LoginName == person.LoginName {
-		return true
-	}
+func hasFullNameOf(invitation circlestate.Invite, person Person) bool {
 	name := strings.TrimSpace(invitation.FullName)
 	return name != "" && strings.EqualFold(name, person.FullName)
 }

@@ -133,7 +133,9 @@ func (r stateReader) describeAudience(sp circlestate.Space) string {
 	switch {
 	case sp.Site != nil && sp.Site.SiteAudience == circlestate.AudiencePublic:
 		return r.q.Translate("shared-with.public")
-	case sp.Site != nil && sp.Site.SiteAudience >= circlestate.AudienceCircle:
+	case sp.Site != nil && sp.Site.SiteAudience == circlestate.AudienceLinkHolders:
+		return r.q.Translate("shared-with.circle-and-link")
+	case sp.Site != nil && sp.Site.SiteAudience == circlestate.AudienceCircle:
 		return r.q.Translate("shared-with.circle")
 	case sp.IsService() && len(sp.Site.Service.OpenPaths) > 0:
 		return r.q.Translate("shared-with.open-paths")
