@@ -62,3 +62,10 @@ func (a *Authenticator) hasRefusedPassword(ctx context.Context, accounts []circl
 		return !errors.Is(err, ErrWrongCredentials)
 	})
 }
+
+// NeedsPasswordToRemovePasskey reports whether a session alone must not remove a passkey of the user.
+// Whoever holds the user's phone could otherwise lock them out until they are at home. That applies to
+// every passkey, because the last one may be on that phone.
+func NeedsPasswordToRemovePasskey(user circlestate.Account) bool {
+	return user.PasswordOnlyAtHome && len(user.Passkeys) > 0
+}

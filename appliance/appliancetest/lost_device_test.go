@@ -2,8 +2,11 @@ package appliancetest_test
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/base64"
 	"errors"
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -150,5 +153,52 @@ func TestLostDevice_SaysWhereThePhoneStillWorks(t *testing.T) {
 		if got := statusForApp(elm, phone); got != 401 {
 			t.Errorf("at the box that was offline, the app gets %d", got)
 		}
+	})
+}
+
+func TestLostDevice_NamesEmailAddressesAndClientSecrets(t *testing.T) {
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, mill := v.T, boxes[0]
+		id, robin := appliancetest.MustAccountID(t, mill, "robin"), mill.LoggedInBrowser("robin")
+		robin.PostForm("/me/tell", "mail", "alerts@example.org")
+		robin.PostForm("/shared/email", "mail", "daily@example.org")
+		testkit.Value(servicesOf(mill).Create(t.Context(), id, "wiki", service.Change{}))
+		testkit.Value(servicesOf(mill).ResetClientSecret(t.Context(), id, "wiki"))
+
+		left := listWithID(robin.PostForm(lostDeviceForm, "disconnect", "yes"), "remaining")
+		pagetest.Want(t, left, "alerts@example.org", `href="/me/tell"`, "daily@example.org", `href="/shared/email"`, `href="/services"`)
+
+		byKeeper := mill.LoggedInBrowser("anna").PostWithPassword(lostDeviceFormRobin, "anna", "disconnect", "yes")
+		byKeeper.WantNo("example.org", "wiki")
+		byKeeper.WantText("@lost-device.address.other", "@lost-device.daily-mail.other", "@lost-device.client-secrets")
+	})
+}
+
+func TestRemovePasskey_NeedsPasswordIfThatWorksOnlyAtHome(t *testing.T) {
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, mill := v.T, boxes[0]
+		must(t, mill.Circle().SetPasswordOnlyAtHome(t.Context(), testkit.Value(mill.Circle().Account("robin")), true))
+		robin := mill.LoggedInBrowser("robin")
+		countPasskeys := func() int { return len(testkit.Value(mill.Circle().Account("robin")).Passkeys) }
+		// The phone's own passkey is of no use to its owner, so the last one is not the only one that matters.
+		addPasskey(t, mill, "Pixel key")
+		check := func(path string, fields ...string) {
+			before := countPasskeys()
+			robin.PostForm(path, fields...)
+			question := robin.PostWithPassword(path, "anna", fields...)
+			if countPasskeys() != before {
+				t.Errorf("%s removed a passkey without the password", path)
+				return
+			}
+			question.Submit("@passkey.remove", "password", appliancetest.PasswordFor("robin"))
+			if countPasskeys() == before || !isLoggedIn(robin) {
+				t.Errorf("%s with the password left %d passkeys; logged in: %v", path, countPasskeys(), isLoggedIn(robin))
+			}
+		}
+		check(lostDeviceForm, "disconnect", "yes", addPasskey(t, mill, "Laptop key"), "on")
+		addPasskey(t, mill, "Tablet key")
+		tablet := testkit.Value(mill.Circle().Account("robin")).Passkeys[1]
+		check("/me/security/revoke", "id", fmt.Sprintf("#%.12x", sha256.Sum256(slices.Concat(tablet.ID, tablet.PublicKey))))
+		check("/me/elsewhere", "passkeys", "yes")
 	})
 }

@@ -2,6 +2,7 @@ package audit
 
 import (
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
@@ -12,13 +13,14 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// The kinds of credential that appear only in the list after a password reset.
+// The kinds of credential that appear only in the lists after a password reset or a lost device.
 const (
-	Passkey         Kind = "passkey"
-	ShareLink       Kind = "link"
-	Invitation      Kind = "invitation"
-	MetricsPassword Kind = "metrics"
-	AlertAddress    Kind = "address"
+	Passkey          Kind = "passkey"
+	ShareLink        Kind = "link"
+	Invitation       Kind = "invitation"
+	MetricsPassword  Kind = "metrics"
+	AlertAddress     Kind = "address"
+	DailyMailAddress Kind = "daily-mail"
 )
 
 // Credential is something that gives access to a user's account or data, and that outlasts a change
@@ -30,6 +32,8 @@ type Credential struct {
 	Name      string    // may be empty
 	CreatedAt time.Time // zero if unknown
 	PasskeyID []byte
+	// EmailAddress is set for an AlertAddress and a DailyMailAddress.
+	EmailAddress string
 }
 
 // covers reports whether a notice is about a credential.
@@ -50,11 +54,30 @@ func (l *Log) Credentials(user ident.AccountID, n Notice) ([]Credential, error) 
 	return slices.DeleteFunc(all, func(c Credential) bool { return !n.covers(c) }), err
 }
 
+// vaultCredentials lists the values that the packages alert and dailymail store for a user.
+var vaultCredentials = []struct {
+	kind         Kind
+	valueName    string
+	addressField string // the JSON field that holds an email address, if there is one
+}{
+	{MetricsPassword, "figures", ""},
+	{AlertAddress, "address", "mail"},
+	{DailyMailAddress, "daily-mail", "address"},
+}
+
+// stringField returns a field of a JSON object, or "" if there is no such string.
+func stringField(object []byte, name string) string {
+	var fields map[string]any
+	json.Unmarshal(object, &fields) // a value that is no object has no fields
+	text, _ := fields[name].(string)
+	return text
+}
+
 // AllCredentials returns all credentials of a user.
 func (l *Log) AllCredentials(user ident.AccountID) (list []Credential, err error) {
-	for _, c := range []Credential{{ID: "figures", Kind: MetricsPassword}, {ID: "address", Kind: AlertAddress}} { // package alert stores them
-		if value, err := l.cfg.Vault.Get(vault.AccountValueName(user, c.ID)); err == nil {
-			list = append(list, Credential{ID: hashID(value), Kind: c.Kind})
+	for _, stored := range vaultCredentials {
+		if value, err := l.cfg.Vault.Get(vault.AccountValueName(user, stored.valueName)); err == nil {
+			list = append(list, Credential{ID: hashID(value), Kind: stored.kind, EmailAddress: stringField(value, stored.addressField)})
 		}
 	}
 	err = l.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error {
@@ -76,7 +99,7 @@ func accountCredentials(v circlestate.View, user ident.AccountID) (list []Creden
 		list = append(list, c)
 	}
 	for _, p := range owner.Passkeys {
-		list = append(list, Credential{hashID(p.ID, p.PublicKey), Passkey, p.Name, time.UnixMilli(p.CreatedAt), p.ID})
+		list = append(list, Credential{ID: hashID(p.ID, p.PublicKey), Kind: Passkey, Name: p.Name, CreatedAt: time.UnixMilli(p.CreatedAt), PasskeyID: p.ID})
 	}
 	for _, i := range v.Invites() {
 		if i.InvitedBy == user {

@@ -7,11 +7,13 @@ import (
 	"strconv"
 	"time"
 
+	"redhen/appliance/account"
 	"redhen/appliance/account/audit"
 	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 //go:embed templates
@@ -26,11 +28,13 @@ const (
 // manageURLs has the pages of the credentials that this page cannot revoke itself.
 var manageURLs = map[audit.Kind]string{
 	audit.ShareLink: "/links", audit.Invitation: "/invite/person", audit.ClientSecret: "/services", audit.MetricsPassword: "/box/metrics", audit.AlertAddress: "/me/tell",
+	audit.DailyMailAddress: "/shared/email",
 }
 
 // Pages serves the page. All fields are required.
 type Pages struct {
 	Log           *audit.Log
+	FindAccount   func(login string) (circlestate.Account, error)
 	RemovePasskey func(ctx context.Context, user ident.AccountID, id []byte) error
 }
 
@@ -133,6 +137,13 @@ func (p *Pages) handleRevoke(q *page.Request, f *page.Form) error {
 	switch i := slices.IndexFunc(all, func(c audit.Credential) bool { return c.ID == f.Get("id") }); {
 	case i < 0: // it has been revoked already
 	case all[i].Kind == audit.Passkey:
+		user, lookupErr := p.FindAccount(q.UserSession.LoginName)
+		if lookupErr != nil {
+			return lookupErr
+		}
+		if account.NeedsPasswordToRemovePasskey(user) && q.Confirm() != nil {
+			return q.ConfirmPasskeyRemoval(f, pagePath)
+		}
 		err = p.RemovePasskey(q.R.Context(), q.UserSession.Account, all[i].PasskeyID)
 	default:
 		err = page.Run(q, boxapi.RemoveAppPassword, boxapi.RemoveAppPasswordRequest{ID: all[i].ID})

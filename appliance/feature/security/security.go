@@ -6,6 +6,6 @@ import "redhen/appliance/core"
 
 // New returns the feature.
 func New(c *core.Core) *core.Feature {
-	pages := &Pages{Log: c.Audit, RemovePasskey: c.Circle.RemovePasskey}
+	pages := &Pages{Log: c.Audit, FindAccount: c.Circle.Account, RemovePasskey: c.Circle.RemovePasskey}
 	return &core.Feature{Name: "security", Pages: core.PagesOf(pages)}
 }

@@ -75,3 +75,14 @@ func (request *Request) ConfirmAdmission(f *Form, box, cancelURL string) error {
 		Title: request.Translate("admit.title", "box", box), Text: request.Translate("admit.text"), Button: request.Translate("admit.button"), CancelURL: cancelURL,
 	})
 }
+
+// ConfirmPasskeyRemoval is [Request.RenderConfirmation] for a form that removes passkeys of a user whose
+// password works only at home.
+func (request *Request) ConfirmPasskeyRemoval(f *Form, cancelURL string) error {
+	return request.RenderConfirmation(f, Confirmation{
+		Title:     request.Translate("me.passkeys"),
+		Text:      request.Translate("passkey.remove.confirm"),
+		Button:    request.Translate("passkey.remove"),
+		CancelURL: cancelURL,
+	})
+}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"redhen/appliance/account"
+	"redhen/appliance/account/cookie"
 	"redhen/appliance/frontend/api/boxapi"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/i18n"
@@ -105,15 +106,16 @@ func (q *request) handleLogoutElsewhere(f *page.Form) error {
 		return err
 	}
 	removePasskeys := f.Get("passkeys") != ""
+	if removePasskeys && account.NeedsPasswordToRemovePasskey(acc) && q.Confirm() != nil {
+		return q.ConfirmPasskeyRemoval(f, "/me")
+	}
 	for i := 0; removePasskeys && i < len(acc.Passkeys); i++ { // remove passkeys first, or one could be used to log in again meanwhile
 		if err := q.cfg.CircleRecords.RemovePasskey(q.R.Context(), acc.ID, acc.Passkeys[i].ID); err != nil {
 			return err
 		}
 	}
-	if err := q.cfg.CircleRecords.EndSessions(q.R.Context(), q.UserSession.LoginName); err != nil {
-		return err
-	}
-	token, _, err := q.cfg.SessionService.IssueSession(q.UserSession.Account)
+	oldToken, _ := cookie.SessionToken(q.R) // the session came from this cookie
+	token, err := q.cfg.CircleRecords.ReplaceSessions(q.R.Context(), oldToken)
 	if err != nil {
 		return err
 	}

@@ -172,7 +172,7 @@ func (s *Server) registerRouteGroup(routes page.Routes) {
 	for pattern, fn := range routes.LoginOptional {
 		s.registerRoute(pattern, "public", func(q *page.Request) {
 			s.authenticate(q)
-			q.Serve(fn)
+			s.serveWithSession(q, fn)
 		})
 	}
 	for pattern, fn := range routes.Sessionless {
@@ -191,7 +191,7 @@ func (s *Server) registerAuthenticated(handlers map[string]page.Handler, access 
 			case !isAllowed(q):
 				q.Serve(refuse)
 			default:
-				q.Serve(fn)
+				s.serveWithSession(q, fn)
 			}
 		})
 	}

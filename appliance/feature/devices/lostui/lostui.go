@@ -16,6 +16,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/account/audit"
+	"redhen/appliance/account/cookie"
 	"redhen/appliance/circle"
 	"redhen/appliance/feature/devices/device"
 	"redhen/appliance/files/space"
@@ -189,6 +190,13 @@ func (r *request) handleSubmit() error {
 	if err := r.loadOwner(r.owner.LoginName); err != nil {
 		return err
 	}
+	// This box may only now have learned that the session has ended.
+	if _, err := r.Authenticator.VerifySession(r.sessionToken()); err != nil {
+		return err
+	}
+	if r.needsPasswordForPasskeys() && r.q.Confirm() != nil {
+		return r.q.ConfirmPasskeyRemoval(r.form, r.path())
+	}
 	res, err := r.revoke()
 	if err != nil {
 		return err
@@ -198,6 +206,17 @@ func (r *request) handleSubmit() error {
 	}
 	r.q.Redirect(r.path() + "?done=" + r.q.FlashStore.Put(r.q.UserSession.Account, res, resultLifetime))
 	return nil
+}
+
+func (r *request) sessionToken() string {
+	token, _ := cookie.SessionToken(r.q.R) // the session came from this cookie
+	return token
+}
+
+// needsPasswordForPasskeys reports whether the user must confirm the removal of the chosen passkeys. A
+// keeper has entered their password already.
+func (r *request) needsPasswordForPasskeys() bool {
+	return r.isOwn() && account.NeedsPasswordToRemovePasskey(r.owner) && len(chosen(r.listPasskeys())) > 0
 }
 
 func (r *request) render(name string, body any) error {

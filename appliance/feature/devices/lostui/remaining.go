@@ -34,8 +34,8 @@ func (r *request) addWhatRemains(res *result) error {
 	if err != nil {
 		return err
 	}
-	fromVault, err := r.remainingMetricsPassword()
-	res.Remaining = slices.Concat([]remainder{r.remainingPassword()}, fromState, fromVault)
+	credentials, err := r.remainingCredentials()
+	res.Remaining = slices.Concat([]remainder{r.remainingPassword()}, fromState, credentials)
 	return err
 }
 
@@ -128,10 +128,29 @@ func (r *request) remainingInvitations(v circlestate.View) (list []remainder) {
 	return list
 }
 
-func (r *request) remainingMetricsPassword() ([]remainder, error) {
+// remainingCredentials names the secrets and email addresses that a session can set, and that outlast it.
+func (r *request) remainingCredentials() (list []remainder, _ error) {
 	all, err := r.Audit.AllCredentials(r.owner.ID)
-	if !slices.ContainsFunc(all, func(c audit.Credential) bool { return c.Kind == audit.MetricsPassword }) {
-		return nil, err
+	for _, c := range all {
+		switch c.Kind {
+		case audit.MetricsPassword:
+			list = append(list, r.newRemainder(r.q.Translate("lost-device.metrics"), "/box/metrics", "audit.manage"))
+		case audit.AlertAddress:
+			text := r.q.Translate("lost-device.address.other")
+			if r.isOwn() {
+				text = r.q.Translate("lost-device.address", "address", c.EmailAddress)
+			}
+			list = append(list, r.newRemainder(text, "/me/tell", "audit.manage"))
+		case audit.DailyMailAddress:
+			text := r.q.Translate("lost-device.daily-mail.other")
+			if r.isOwn() {
+				text = r.q.Translate("lost-device.daily-mail", "address", c.EmailAddress)
+			}
+			list = append(list, r.newRemainder(text, "/shared/email", "audit.manage"))
+		}
 	}
-	return []remainder{r.newRemainder(r.q.Translate("lost-device.metrics"), "/box/metrics", "audit.manage")}, err
+	if slices.ContainsFunc(all, func(c audit.Credential) bool { return c.Kind == audit.ClientSecret }) {
+		list = append(list, r.newRemainder(r.q.Translate("lost-device.client-secrets"), "/services", "audit.manage"))
+	}
+	return list, err
 }

@@ -55,14 +55,17 @@ func (r *request) revoke() (result, error) {
 		err := r.Circle.RemovePasskey(ctx, r.owner.ID, c.passkeyID)
 		report(err, r.q.Translate("lost-device.done.passkey", "name", c.Name), r.q.Translate("lost-device.failed.passkey", "name", c.Name))
 	}
-	logoutErr := r.endSessions(ctx)
+	newToken, logoutErr := r.endSessions(ctx)
+	if errors.Is(logoutErr, account.ErrInvalidSession) {
+		return res, logoutErr
+	}
 	report(logoutErr, r.describeLogout(), r.q.Translate("lost-device.failed.browsers"))
 	for _, c := range chosen(r.listApps()) {
 		err := r.Circle.RemoveAppPassword(ctx, r.owner.LoginName, c.appPasswordID)
 		report(err, r.q.Translate("me.device.removed", "name", c.Name), r.q.Translate("lost-device.failed.app", "name", c.Name))
 	}
 	if r.isOwn() && logoutErr == nil {
-		if err := r.startNewSession(); err != nil {
+		if err := r.setSessionCookie(newToken); err != nil {
 			return res, err
 		}
 	}
@@ -78,14 +81,20 @@ func isRefused(err error, code circlestate.ResultCode) bool {
 	return ok && refusal.Code == code
 }
 
-func (r *request) endSessions(ctx context.Context) (err error) {
+// endSessions logs the owner out everywhere. If the owner is the current user, it returns the token of
+// a new session.
+func (r *request) endSessions(ctx context.Context) (newToken string, err error) {
 	for range maxLogoutAttempts {
-		err = r.Circle.EndSessions(ctx, r.owner.LoginName)
+		if r.isOwn() {
+			newToken, err = r.Circle.ReplaceSessions(ctx, r.sessionToken())
+		} else {
+			err = r.Circle.EndSessions(ctx, r.owner.LoginName)
+		}
 		if !isRefused(err, circlestate.VersionConflict) {
 			break
 		}
 	}
-	return err
+	return newToken, err
 }
 
 func (r *request) describeLogout() string {
@@ -95,13 +104,9 @@ func (r *request) describeLogout() string {
 	return r.q.Translate("lost-device.done.browsers.other", "name", account.FullName(r.owner))
 }
 
-// startNewSession keeps this browser logged in after all sessions have ended.
-func (r *request) startNewSession() error {
-	token, _, err := r.Authenticator.IssueSession(r.owner.ID)
-	if err != nil {
-		return err
-	}
-	token, session, err := r.Authenticator.BindSessionToHost(token, r.q.UserSession.BoundHostName)
+// setSessionCookie keeps this browser logged in after all sessions have ended.
+func (r *request) setSessionCookie(newToken string) error {
+	token, session, err := r.Authenticator.BindSessionToHost(newToken, r.q.UserSession.BoundHostName)
 	if err != nil {
 		return err
 	}

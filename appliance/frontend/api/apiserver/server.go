@@ -50,18 +50,31 @@ func (s Server) handlers(authenticate authenticator) map[string]http.Handler {
 	for _, op := range s.Operations.Operations() {
 		for _, pattern := range append([]string{op.Route}, op.Aliases...) {
 			all[pattern] = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				if by, ok := authenticate(w, r, op.Declaration); ok {
-					s.serve(w, r, by, op)
-				}
+				s.serve(w, r, authenticate, op)
 			})
 		}
 	}
 	return all
 }
 
-func (s Server) serve(w http.ResponseWriter, r *http.Request, by api.Caller, op ops.Operation) {
+func (s Server) serve(w http.ResponseWriter, r *http.Request, authenticate authenticator, op ops.Operation) {
+	by, ok := authenticate(w, r, op.Declaration)
+	if !ok {
+		return
+	}
 	w.Header().Set("Cache-Control", "no-store")
-	out, err := s.run(w, r, by, op)
+	in, err := s.readRequest(w, r, by, op)
+	if err != nil {
+		s.writeError(w, err)
+		return
+	}
+	// A client can delay its body until after its password or token has been revoked.
+	if _, hasJSON := api.RequestFields(op.In); hasJSON {
+		if by, ok = authenticate(w, r, op.Declaration); !ok {
+			return
+		}
+	}
+	out, err := s.Operations.Run(r.Context(), by, op.Route, in)
 	switch {
 	case err != nil:
 		s.writeError(w, err)
@@ -74,7 +87,8 @@ func (s Server) serve(w http.ResponseWriter, r *http.Request, by api.Caller, op 
 	}
 }
 
-func (s Server) run(w http.ResponseWriter, r *http.Request, by api.Caller, op ops.Operation) (any, error) {
+// readRequest returns the input of an operation that the caller may run.
+func (s Server) readRequest(w http.ResponseWriter, r *http.Request, by api.Caller, op ops.Operation) (any, error) {
 	if err := s.Operations.Check(r.Context(), by, op.Route); err != nil { // before the body is read
 		return nil, err
 	}
@@ -85,7 +99,7 @@ func (s Server) run(w http.ResponseWriter, r *http.Request, by api.Caller, op op
 		}
 	}
 	api.ReadParameters(r, in.Interface())
-	return s.Operations.Run(r.Context(), by, op.Route, in.Elem().Interface())
+	return in.Elem().Interface(), nil
 }
 
 // stream runs a job and sends its lines as newline-delimited JSON. Write errors are ignored, because

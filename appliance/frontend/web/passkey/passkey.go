@@ -130,10 +130,21 @@ func (p *passkeyHandler) requirePublicOrigin(next http.Handler) http.Handler {
 		case r.Method == http.MethodPost && r.Header.Get("Origin") != origin:
 			http.Error(w, i18n.ForRequest(r).Translate("refuse.origin"), http.StatusForbidden)
 		default:
-			r.Body = http.MaxBytesReader(w, r.Body, maxRequestBodyBytes)
-			next.ServeHTTP(w, r)
+			p.serveAfterBody(w, r, next)
 		}
 	})
+}
+
+// serveAfterBody calls next once the whole body has arrived. A session that ends while its client
+// delays the body is therefore refused.
+func (p *passkeyHandler) serveAfterBody(w http.ResponseWriter, r *http.Request, next http.Handler) {
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRequestBodyBytes))
+	if err != nil {
+		p.writeError(w, r, account.ErrInvalidPasskey)
+		return
+	}
+	r.Body = io.NopCloser(bytes.NewReader(body))
+	next.ServeHTTP(w, r)
 }
 
 // currentSession returns the session of the logged-in user. It returns false if no user is logged
@@ -160,6 +171,7 @@ type passkeyPageData struct {
 	CircleName, LoginName string
 	LoggedIn              bool
 	IsConfirmation        bool // the user confirms an action on the page RedirectTo
+	RemovalNeedsPassword  bool
 	Passkeys              []passkeyRow
 	RedirectTo            string
 }
@@ -176,6 +188,7 @@ func (p *passkeyHandler) handlePage(w http.ResponseWriter, r *http.Request) {
 			p.writeError(w, r, err)
 			return
 		}
+		s.RemovalNeedsPassword = account.NeedsPasswordToRemovePasskey(acc)
 		for _, k := range acc.Passkeys {
 			s.Passkeys = append(s.Passkeys, passkeyRow{hex.EncodeToString(k.ID), k.Name})
 		}
@@ -360,7 +373,14 @@ func (p *passkeyHandler) handleRemovePasskey(w http.ResponseWriter, r *http.Requ
 		p.writeError(w, r, account.ErrInvalidSession)
 		return
 	}
-	if err := p.Store.RemovePasskey(r.Context(), user.Account, id); err != nil {
+	acc, err := p.Store.Account(user.LoginName)
+	if err == nil && account.NeedsPasswordToRemovePasskey(acc) {
+		err = user.ConfirmPassword(r.Context(), p.SessionVerifier.Login, r.PostFormValue("password"))
+	}
+	if err == nil {
+		err = p.Store.RemovePasskey(r.Context(), user.Account, id)
+	}
+	if err != nil {
 		p.writeError(w, r, err)
 		return
 	}

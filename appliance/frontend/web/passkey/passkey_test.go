@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"html"
+	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -139,6 +140,82 @@ func TestWriteError_ExplainsTimeoutAndNamesTheKeeperToUsers(t *testing.T) {
 		pagetest.Want(t, html.EscapeString(w.Body.String()), c.want) // the body is plain text
 		if strings.Contains(w.Body.String(), "Ada") != c.namesKeeper {
 			t.Errorf("%+v: %s", c, w.Body)
+		}
+	}
+}
+
+// removalBackend has one account, whose password is "right", and counts the removed passkeys.
+type removalBackend struct {
+	doraBackend
+	isOnlyAtHome, isLoggedOut bool
+	removed                   int
+}
+
+func (b *removalBackend) VerifySession(token string) (account.Session, error) {
+	if b.isLoggedOut {
+		return account.Session{}, account.ErrInvalidSession
+	}
+	return b.doraBackend.VerifySession(token)
+}
+
+func (b *removalBackend) Login(_ context.Context, _, password string) (string, account.Session, error) {
+	if password != "right" {
+		return "", account.Session{}, account.ErrWrongCredentials
+	}
+	return "token", account.Session{Account: "dora"}, nil
+}
+
+func (b *removalBackend) Account(string) (circlestate.Account, error) {
+	return circlestate.Account{PasswordOnlyAtHome: b.isOnlyAtHome, Passkeys: []circlestate.Passkey{{ID: []byte{1}}}}, nil
+}
+
+func (b *removalBackend) RemovePasskey(context.Context, ident.AccountID, []byte) error {
+	b.removed++
+	return nil
+}
+
+func (b *removalBackend) serve(t *testing.T, method, path string, body io.Reader) pagetest.Response {
+	party := account.RelyingParty{Origins: []string{"https://hens.test"}}
+	h, err := New(Config{Store: b, SessionVerifier: b, RelyingParty: func(*http.Request) (account.RelyingParty, bool) { return party, true }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := httptest.NewRequest(method, "https://hens.test"+path, body)
+	r.Header.Set("Origin", "https://hens.test")
+	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	r.AddCookie(&http.Cookie{Name: cookie.SessionName, Value: "token"})
+	return pagetest.Serve(t, h, r)
+}
+
+// loggingOutReader ends the session while the body of a request is read.
+type loggingOutReader struct {
+	io.Reader
+	backend *removalBackend
+}
+
+func (r loggingOutReader) Read(p []byte) (int, error) {
+	r.backend.isLoggedOut = true
+	return r.Reader.Read(p)
+}
+
+func TestHandler_ChecksSessionAfterReadingTheBody(t *testing.T) {
+	for _, path := range []string{"/passkey/remove", "/passkey/register"} {
+		b := &removalBackend{}
+		b.serve(t, "POST", path, loggingOutReader{strings.NewReader("id=01&password=wrong"), b}).WantStatus(403).WantText("@passkey.logged-out")
+	}
+}
+
+func TestRemove_NeedsPasswordIfThatWorksOnlyAtHome(t *testing.T) {
+	for _, c := range []struct {
+		isOnlyAtHome bool
+		form         string
+		wantRemoved  int
+	}{{false, "id=01", 1}, {true, "id=01", 0}, {true, "id=01&password=wrong", 0}, {true, "id=01&password=right", 1}} {
+		b := &removalBackend{isOnlyAtHome: c.isOnlyAtHome}
+		b.serve(t, "POST", "/passkey/remove", strings.NewReader(c.form))
+		form := pagetest.Between(b.serve(t, "GET", "/passkey", nil).Body, `action="/passkey/remove"`, "</form>")
+		if asks := strings.Contains(form, `name="password"`); b.removed != c.wantRemoved || asks != c.isOnlyAtHome {
+			t.Errorf("%+v: removed %d; the form asks for the password: %v", c, b.removed, asks)
 		}
 	}
 }
