@@ -86,6 +86,7 @@ type photoIndex struct {
 	// The following fields serve [Timeline.Update].
 	metadataCount          uint64      // the metadata's ChangeCount before any of it was read
 	facts                  []fileFacts // for each file
+	builtKeys              *keyFilter  // of the last whole build; nil until its first update
 	home                   homeZone
 	hasUnreadConcealedFile bool                            // such a file affects every item of its size; see markUnreadItems
 	room                   int                             // how many more files updates may append

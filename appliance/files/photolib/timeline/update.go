@@ -49,6 +49,8 @@ type indexUpdate struct {
 	newFacts map[int32]fileFacts // of the files whose facts in old may be missing or outdated
 	readKeys []thumbstore.Key    // of all files in the excerpts
 	home     homeZone
+
+	builtKeys *keyFilter // see photoIndex.builtKeys
 }
 
 // run completes u.next. It returns false, and leaves u.next as it is, if that takes a whole build.
@@ -63,6 +65,10 @@ func (u *indexUpdate) run() bool {
 		return false
 	}
 	u.selectChangedFiles()
+	u.builtKeys = u.old.builtKeys
+	if u.builtKeys == nil {
+		u.builtKeys = newKeyFilter(u.old.facts)
+	}
 	if !u.selectRelated(&u.affected) || !u.convertTimes() || !u.selectRelated(&u.affected) {
 		return false
 	}
@@ -79,6 +85,7 @@ func (u *indexUpdate) run() bool {
 	}
 	u.next.indexByPosition = u.oldIndex
 	u.next.home = u.home
+	u.next.builtKeys = u.builtKeys
 	u.next.extend(u.old, u.replaced, excerpt)
 	return true
 }
@@ -231,8 +238,9 @@ func (u *indexUpdate) factsOf(file int32) fileFacts {
 func (u *indexUpdate) selectRelated(s *selection) bool {
 	for len(s.keys.keys) > s.searchedKeyCount && !s.isTooLarge() {
 		s.searchedKeyCount = len(s.keys.keys)
+		first := u.builtKeys.firstCandidate(s.keys.keys)
 		for file, n := range u.oldIndex {
-			if n != noFile && s.isRelated(&u.old.facts[n]) {
+			if n >= first && s.isRelated(&u.old.facts[n]) {
 				s.add(int32(file), u.old.facts[n])
 			}
 		}
