@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"strconv"
 	"testing"
 
 	"redhen/appliance/files/photolib"
@@ -105,6 +106,35 @@ func TestFilteredViews_DropRejectedWrites(t *testing.T) {
 		if recent.rootDigest == current.rootDigest && !reflect.DeepEqual(recent.entries, current.entries) {
 			t.Fatalf("step %d: Recent would keep %+v, want %+v", step, recent.entries, current.entries)
 		}
+	}
+}
+
+func TestRecentCandidates_RankLikeAllFilesAfterRandomChanges(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 1))
+	dir := &tableFolder{path: "/Camera"}
+	rank := func(files []*tableFile) ([]rankedFile, bool) {
+		r := newRecentRanking(0)
+		r.addAll(dir, files)
+		return r.finish()
+	}
+	for step := range 1500 {
+		names, added := map[string]bool{}, []*tableFile{}
+		for range 1 + rng.IntN(2)*rng.IntN(12) {
+			name := strconv.Itoa(rng.IntN(20 * maxRecentCandidates))
+			if !names[name] && rng.IntN(4) > 0 {
+				changedAt := int64(step/4 - rng.IntN(100))
+				added = append(added, &tableFile{name: name, changedAt: changedAt, isPhoto: rng.IntN(20) > 0, isRecent: rng.IntN(10) > 0})
+			}
+			names[name] = true
+		}
+		dir.replaceFiles(names, added)
+		got, gotMore := rank(dir.recentCandidates())
+		if want, wantMore := rank(dir.files); !slices.Equal(got, want) || gotMore != wantMore {
+			t.Fatalf("step %d: the newest files are %v (more: %v), want %v (more: %v)", step, got, gotMore, want, wantMore)
+		}
+	}
+	if n := len(dir.recentCandidates()); n > maxRecentCandidates || len(dir.files) < 2*n {
+		t.Errorf("%d of %d files are candidates", n, len(dir.files))
 	}
 }
 

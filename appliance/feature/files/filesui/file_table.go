@@ -37,6 +37,7 @@ type tableFolder struct {
 	cursor     space.Cursor
 	isRecent   bool         // Recent looks into the folder, if it looks into its parent
 	files      []*tableFile // sorted by name
+	newest     []*tableFile // see recentCandidates; nil until they are selected
 	subfolders map[string]*tableFolder
 }
 
@@ -131,6 +132,7 @@ func (f *tableFolder) readEntries(ctx context.Context, fs *space.FS, dir space.I
 		f.replaceFiles(changes.Names, pointersTo(added))
 		return subdirs, nil
 	}
+	f.newest = nil
 	f.files, f.subfolders = nil, map[string]*tableFolder{}
 	for info, err := range fs.Entries(ctx, dir.Path) {
 		if err != nil {
@@ -155,6 +157,7 @@ func (f *tableFolder) replaceFiles(names map[string]bool, added []*tableFile) {
 			removed = append(removed, f.files[i])
 		}
 	}
+	f.updateNewest(removed, added)
 	if len(names) > maxChangesInPlace {
 		f.files = sortedslice.Replace(f.files, removed, added, compareTableFiles)
 		return

@@ -153,26 +153,19 @@ func lastChange(info space.Info) time.Time {
 
 // loadOwnRecent is like loadRecent for the user's own space, but reads only what has changed.
 func (p *Pages) loadOwnRecent(ctx context.Context, fs *space.FS) (found listing, _ error) {
-	documents, photos := ranking{limit: maxRecentDocuments}, ranking{limit: maxRecentPhotos}
+	ranked := newRecentRanking(0)
 	rank := func(dir *tableFolder) bool {
-		for i := len(dir.files) - 1; dir.isRecent && i >= 0; i-- { // the last files tend to be the newest
-			switch file := dir.files[i]; {
-			case !file.isRecent:
-			case file.isPhoto:
-				photos.add(file.changedAt, dir, file)
-			default:
-				documents.add(file.changedAt, dir, file)
-			}
+		if dir.isRecent {
+			ranked.addAll(dir, dir.recentCandidates())
 		}
 		return dir.isRecent
 	}
 	if err := p.fileTables.read(ctx, fs, func(root *tableFolder) { root.walk(rank) }); err != nil {
 		return found, err
 	}
-	documents.trim()
-	photos.trim()
-	found.mayHaveMore = documents.count > documents.limit || photos.count > photos.limit
-	results, errs := space.WriteConcurrently(append(documents.top, photos.top...), func(file rankedFile) (r space.WriteResult, err error) {
+	newest, hasMore := ranked.finish()
+	found.mayHaveMore = hasMore
+	results, errs := space.WriteConcurrently(newest, func(file rankedFile) (r space.WriteResult, err error) {
 		r.Info, err = fs.Stat(ctx, space.Join(file.dir, file.name)) // each may take a round trip to another house
 		return r, err
 	})
