@@ -144,12 +144,10 @@ func (w *burstWatch) notice(now time.Time) (Notice, bool) {
 func (s *Service) Notices(ctx context.Context, user ident.AccountID, maxAge time.Duration) (list []Notice) {
 	var spaces []Space
 	circlestate.Inspect(s.cfg.ViewCircleState, func(v circlestate.View) {
-		isManaged := func(sp circlestate.Space) bool {
-			return sp.PermissionOf(cmp.Or(user, sp.OwnerID)) >= circlestate.PermissionManage
+		mayHaveNotice := func(sp circlestate.Space) bool {
+			return sp.PermissionOf(cmp.Or(user, sp.OwnerID)) >= circlestate.PermissionManage && !s.isQuiet(sp.ID, maxAge)
 		}
-		records := v.SpacesWhere(isManaged)
-		spaces = make([]Space, 0, len(records))
-		for _, record := range records {
+		for _, record := range v.SpacesWhere(mayHaveNotice) {
 			if sp, err := s.open(v, record, cmp.Or(user, record.OwnerID)); err == nil {
 				spaces = append(spaces, sp)
 			}
@@ -174,6 +172,18 @@ func (s *Service) Notices(ctx context.Context, user ident.AccountID, maxAge time
 	return list
 }
 
+// isQuiet reports whether the last check of a space has found no burst, and the next is not due.
+func (s *Service) isQuiet(id ident.ShardID, maxAge time.Duration) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	w := s.watches[id]
+	return w != nil && len(w.bursts) == 0 && !w.isDue(maxAge)
+}
+
+func (w *burstWatch) isDue(maxAge time.Duration) bool {
+	return time.Since(w.checkedAt) >= max(maxAge, w.pause)
+}
+
 // startCheck starts a check of the space if one is due. The channel is closed when it has ended.
 func (sp Space) startCheck(ctx context.Context, maxAge time.Duration) <-chan struct{} {
 	s, done := sp.service, make(chan struct{})
@@ -183,7 +193,7 @@ func (sp Space) startCheck(ctx context.Context, maxAge time.Duration) <-chan str
 		s.watches[sp.ID] = &burstWatch{}
 	}
 	w := s.watches[sp.ID]
-	if time.Since(w.checkedAt) < max(maxAge, w.pause) {
+	if !w.isDue(maxAge) {
 		close(done)
 		return done
 	}
