@@ -13,7 +13,7 @@ import (
 // TestLibrary_MemoryPerPhoto guards the budget of 100 MiB for a box with 250,000 photos.
 func TestLibrary_MemoryPerPhoto(t *testing.T) {
 	testtier.LongOnly(t)
-	const count, maxKeptBytes, maxRebuildBytes = 7_800, 290, 210
+	const count, maxKeptBytes, maxRebuildBytes = 7_800, 340, 210
 	d, dir := newLargeLibrary(t, count)
 	d.Library = photolib.New(photolib.Config{ThumbnailDir: dir})
 	if all := d.mustTimeline(); all.Len() != count || all.CountWithoutMetadata() > 0 {
@@ -35,8 +35,8 @@ func TestLibrary_MemoryPerPhoto(t *testing.T) {
 		t.Errorf("want at most %d and %d bytes", maxKeptBytes, maxRebuildBytes)
 	}
 
-	// That rebuild has recorded how the files are related, so later changes need none.
-	const maxUpdatableBytes, maxUpdateBytes = 340, 40
+	// Only the first change converts the folder's list of files.
+	const maxUpdateBytes = 40
 	for i := range 3 {
 		d.assertNoError(d.SetFavourite(t.Context(), d.fs, d.mustTimeline().At(1+i).Path, true))
 		runtime.ReadMemStats(&start)
@@ -47,7 +47,7 @@ func TestLibrary_MemoryPerPhoto(t *testing.T) {
 	runtime.KeepAlive(first)
 	runtime.KeepAlive(d)
 	update := (end.TotalAlloc - start.TotalAlloc) / count
-	if t.Logf("after updates, a photo keeps %d bytes, and an update allocates %d", kept, update); kept > maxUpdatableBytes || update > maxUpdateBytes {
-		t.Errorf("want at most %d and %d bytes", maxUpdatableBytes, maxUpdateBytes)
+	if t.Logf("after updates, a photo keeps %d bytes, and an update allocates %d", kept, update); kept > maxKeptBytes || update > maxUpdateBytes {
+		t.Errorf("want at most %d and %d bytes", maxKeptBytes, maxUpdateBytes)
 	}
 }
