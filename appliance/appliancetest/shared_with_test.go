@@ -240,3 +240,24 @@ func TestSharedWith_CalendarThatIsMovedBackHasNoStoppedMember(t *testing.T) {
 		page.Get(sharedWithRobin).WantNo("Football")
 	})
 }
+
+func TestSharedWith_RestoredCalendarCanBeSharedAgain(t *testing.T) {
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		t, ctx, mill := v.T, v.T.Context(), boxes[0]
+		anna, robin := newSharer(t, mill, "anna"), newSharer(t, mill, "robin")
+		calendar := anna.collection(organizer.KindCalendar, "Football", robin)
+		settings, robinIsTicked := "/calendar/settings?in="+calendar.Name, `name="was" value="`+string(robin.id)
+		page := mill.LoggedInBrowser("anna")
+		page.Get(settings).WantHTML(robinIsTicked)
+
+		testkit.Value(anna.files().Remove(ctx, calendar.Path, space.WriteOptions{}))
+		page.PostForm(sharedWithRobin).WantText("@shared-with.done.one")
+		testkit.Value(anna.files().RestoreFromTrash(ctx, calendar.NodeID, space.WriteOptions{}))
+		if strings.Contains(page.Get(settings).WantStatus(200).Body, robinIsTicked) {
+			t.Error("the settings show Robin as a member")
+		}
+
+		page.Get(settings).Submit("@album.people.do", "who", string(robin.id))
+		page.Get(settings).WantHTML(robinIsTicked)
+	})
+}

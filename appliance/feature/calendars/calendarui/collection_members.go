@@ -69,7 +69,7 @@ func (cr *collectionRequest) memberRows() (rows []memberRow, _ error) {
 
 func (cr *collectionRequest) editableMemberRow(m organizer.Member) memberRow {
 	row, shown := memberRow{ID: m.ID, Name: m.Name}, organizer.AccessEdit
-	if m.Access != organizer.AccessNone {
+	if m.Access != organizer.AccessNone && !cr.Organizer.HasEnded(cr.R.Context(), cr.collection, m.ID) {
 		row.Selected, shown = true, m.Access
 		row.OriginalPermissionFormValue = string(m.ID) + " " + accessFormValues[m.Access]
 	}

@@ -3,6 +3,7 @@ package organizer
 import (
 	"context"
 	"slices"
+	"time"
 
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
@@ -77,4 +78,17 @@ func (d DeletedShare) removeGrant(ctx context.Context) error {
 		_, err = files.SetProps(ctx, folder.Path, map[string][]byte{memberPropPrefix + string(d.member): nil}, space.WriteOptions{})
 	}
 	return ignoreError(err, space.ErrNotFound)
+}
+
+// HasEnded reports whether a member of an own collection lost it through [DeletedShare.End], although
+// the restored folder still names them. It returns false if the member's space cannot be read.
+func (o *Organizer) HasEnded(ctx context.Context, c Collection, member ident.AccountID) bool {
+	ctx, cancel := context.WithTimeout(ctx, time.Second) // a page asks this for each member
+	defer cancel()
+	files, err := o.Circle.PersonalSpace(member, member, true)
+	if err != nil {
+		return false
+	}
+	refs, err := o.readReferences(ctx, files)
+	return err == nil && !slices.ContainsFunc(refs, func(r reference) bool { return r.folder == c.NodeID })
 }
