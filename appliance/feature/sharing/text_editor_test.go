@@ -103,6 +103,18 @@ func TestSharedList_SaysWhyItsCreatorCannotTick(t *testing.T) {
 	})
 }
 
+func TestSharedList_SaysWhyAViewerCannotTick(t *testing.T) {
+	runWithSheet(t, func(e *sheetEnv) {
+		editor := e.ada.Get("/files/ada/Taxes").Click("@edit.new").WantText("@edit.checklist.new")
+		editor.Submit(saveText, "name", "list.md", "text", "- [ ] eggs\n").WantNo("@task.view-only")
+		e.ada.Get("/edit/ada/Taxes/list.md").WantText("@edit.checklist")
+		e.ada.Get(taxesSheet).WantText("@share.link.expiry|n=30")
+		e.send(taxesSheet, "bert", "may", "look")
+		folder := "/files/" + e.wantAlbums("bert", 1)[0].SpaceName
+		e.LoggedInBrowser("bert").Get(folder + "/list.md").WantText("@task.view-only")
+	})
+}
+
 func TestTextEditor_FailedAttemptDoesNotUndoAnEqualEdit(t *testing.T) {
 	runWithSheet(t, func(e *sheetEnv) {
 		e.MustWrite("ada", "/Taxes/list.md", []byte("eggs\ntea\n"))

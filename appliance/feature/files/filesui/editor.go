@@ -26,6 +26,7 @@ type editorBody struct {
 	Title, ActionURL, CancelURL string
 	DraftKey                    string // identifies the unsaved text in the browser's session storage
 	MaxBytes                    int
+	ChecklistHint               string // empty for an existing file that is not Markdown
 	Problem                     *saveProblem
 }
 
@@ -167,6 +168,9 @@ func (r *pageRequest) renderEditor(form editorForm, problem *saveProblem) error 
 	}
 	if form.Node == "" {
 		body.Title = r.Translate("edit.new")
+		body.ChecklistHint = r.Translate("edit.checklist.new")
+	} else if isMarkdownName(at) {
+		body.ChecklistHint = r.Translate("edit.checklist")
 	}
 	f := r.NewForm()
 	if problem != nil {

@@ -29,7 +29,7 @@ var errNotFormatted = errors.New("file is not shown as Markdown")
 type markdownBody struct {
 	HTML                         template.HTML
 	Node, PageURL, LiveUpdateURL string
-	NeedsEditPermission          bool // the file has tasks, but the user may change only their own files
+	PermissionNote               string // why the user cannot check the file's tasks, or ""
 }
 
 func isMarkdownName(name string) bool {
@@ -84,15 +84,29 @@ func (p pathRequest) renderMarkdown(info space.Info) (*markdownBody, error) {
 	if err != nil {
 		return nil, errNotFormatted
 	}
-	isOthersFile := errors.Is(p.checkEditable(info), space.ErrNotAuthor)
-	return &markdownBody{
+	body := &markdownBody{
 		HTML:          template.HTML(rendered), // RenderDocument has escaped all text
 		Node:          info.NodeID.String(),
 		PageURL:       p.urlFor("/files", p.path),
 		LiveUpdateURL: p.urlFor("/live/files", p.path) + "?markdown=" + info.NodeID.String(),
+	}
+	if strings.Contains(rendered, `role="checkbox"`) {
+		body.PermissionNote = p.taskPermissionNote(info)
+	}
+	return body, nil
+}
 
-		NeedsEditPermission: isOthersFile && strings.Contains(rendered, `role="checkbox"`),
-	}, nil
+// taskPermissionNote says which permission the user lacks to check the tasks of a file, if any.
+func (p pathRequest) taskPermissionNote(info space.Info) string {
+	switch err := p.checkEditable(info); {
+	case p.DegradedReason != nil: // more access would not help
+		return ""
+	case errors.Is(err, space.ErrNotAuthor):
+		return p.Translate("task.needs-edit")
+	case errors.Is(err, space.ErrReadOnly):
+		return p.Translate("task.view-only")
+	}
+	return ""
 }
 
 func (p pathRequest) canCheckTasks(info space.Info) bool {
