@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/rand"
 	"errors"
+	"strconv"
 	"time"
 	"unicode/utf8"
 
@@ -32,6 +33,12 @@ type settingsFields struct {
 	UnavailableReason string
 }
 
+// defaultExpiryDays is the lifetime that the form for a new link preselects.
+const defaultExpiryDays = 30
+
+// DefaultExpiryDays returns defaultExpiryDays for templates.
+func (settingsFields) DefaultExpiryDays() int { return defaultExpiryDays }
+
 type selectOption struct {
 	Value, Text string
 	Selected    bool
@@ -59,7 +66,7 @@ func (r *request) settingsFromLink(link sharelink.Link) settingsFields {
 // settingsFromForm returns the settings fields, filled in with the values of f.
 func (r *request) settingsFromForm(f *page.Form) settingsFields {
 	return settingsFields{
-		Form: f, ExpiryOptions: r.expiryOptions(cmp.Or(f.Get("end"), "30")), UnavailableReason: r.unavailableReason(),
+		Form: f, ExpiryOptions: r.expiryOptions(cmp.Or(f.Get("end"), strconv.Itoa(defaultExpiryDays))), UnavailableReason: r.unavailableReason(),
 		AllowUpload: f.Get("send") != "", AllowView: f.Get("look") != "", KeepGPSLocation: f.Get("places") != "",
 	}
 }
