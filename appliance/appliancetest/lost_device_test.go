@@ -63,7 +63,7 @@ func TestLostDevice_EndsWhatThePhoneHoldsAtEveryBox(t *testing.T) {
 			statusForApp(box, calendar)
 		}
 
-		form := own.Get("/devices").Click("@me.elsewhere").WantText("Pixel photos", "Laptop", "Pixel key")
+		form := own.Get("/devices").Click("@me.elsewhere").WantText("@lost-device.text", "Pixel photos", "Laptop", "Pixel key")
 		phoneBrowser.PostForm("/me/devices", "device", "Added by the thief")
 		done := form.Submit("@lost-device.button", "app-"+photos.ID, "on", "app-"+calendar.ID, "on", phoneKey, "on")
 		done.WantText("@lost-device.done.browsers", "@me.device.removed|name=Pixel calendar", "@lost-device.done.passkey|name=Pixel key")
@@ -127,6 +127,14 @@ func TestLostDevice_KeeperNeedsOwnPasswordAndUserIsTold(t *testing.T) {
 		robin.Get("/").WantText("@audit.lost-device", "@audit.lost-device.by|names=The person anna")
 		robin.Get("/me/security").WantText("@audit.lost-device", "@audit.revoked.do~Change your password")
 		robin.Get("/circle/log").WantText("@eventlog.socket-revoked|by=The person anna|name=The person robin").WantNo("Pixel")
+	})
+}
+
+func TestLostDevice_AsksForNoChoiceWithoutAppsOrPasskeys(t *testing.T) {
+	appliancetest.WithWebCircle(t, testFeatures, []string{"anna"}, func(_ appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		form := boxes[0].LoggedInBrowser("anna").Get(lostDeviceForm)
+		form.WantText("@lost-device.browsers").WantNo("@lost-device.text", "@lost-device.apps")
+		form.Submit("@lost-device.button").WantText("@lost-device.done.browsers")
 	})
 }
 

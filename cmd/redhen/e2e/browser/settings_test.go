@@ -13,7 +13,7 @@ func TestSettings_SearchWithAndWithoutJavaScript(t *testing.T) {
 	p.waitForText("Lost or stolen device")
 	p.checkPage("settings-results")
 	p.tap("Lost or stolen device")
-	p.waitForText("Disconnect and log out")
+	p.waitForText("Disconnect lost device")
 	p.tap("Connected devices")
 	p.waitForText("Log out all other browsers")
 	p.tap("My devices")

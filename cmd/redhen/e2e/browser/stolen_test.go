@@ -19,6 +19,6 @@ func TestRevokeAppPassword_OffersLogoutEverywhere(t *testing.T) {
 	p.checkPage("me-shut-out")
 	p.press(`.toast a[href="/devices/lost"]`)
 	p.waitForText("No apps are connected.")
-	p.tap("Disconnect and log out")
+	p.tap("Disconnect lost device")
 	p.waitForText("All other browsers are logged out.", "Change password")
 }
