@@ -260,6 +260,7 @@ func TestSidebar_HoldsContentAndMarksThePage(t *testing.T) {
 		wantMarked("/", "/photos", "/photos/bring")
 		wantMarked("/shared", "/links")
 		wantMarked("/calendar", "/calendar/new", "/import")
+		wantMarked("/contacts", "/contacts/import")
 		wantMarked("/removed", "/removed/anna")
 		wantMarked("/settings", "/settings/box", "/more", "/me", "/circle", "/box", "/devices", "/storage", "/sites", "/services")
 

@@ -80,7 +80,7 @@ func TestCalendar_ShowsEachEventOnItsDays(t *testing.T) {
 		t.Error(diff)
 	}
 	res.WantHTML("23 to 29 March", "22 Mar to 24 Mar", "?day=2026-03-16", "?day=2026-03-30", `fill="#B5402A"`)
-	b.Get(html.UnescapeString(pagetest.Between(pagetest.Between(res.Body, "Calendar: ", "</p>"), `href="`, `"`))).WantHTML("SUMMARY:Visit", "Storage locations")
+	b.Get(html.UnescapeString(pagetest.Between(pagetest.Between(res.Body, "Calendar: ", "</a>"), `href="`, `"`))).WantHTML("SUMMARY:Visit", "Storage locations")
 	for _, day := range []string{"", "nonsense", "0000-01-01"} {
 		b.Get("/calendar?day="+day).WantHTML(`<li aria-current="date"`, `datetime="`+w.now().In(mustLoadLocation(t, "Europe/Berlin")).Format(time.DateOnly))
 	}
@@ -197,5 +197,6 @@ func TestOrganizerImport_KeepsCalendarsOfGoogleZipSeparate(t *testing.T) {
 	b.UploadFields = []string{"calendar", "Garden"}
 	b.importOrganizerFile(buildICalendar("Weeding|DTSTART:20260304T090000"))
 	res := b.Get("/calendar?day=2026-03-03")
-	pagetest.Want(t, pagetest.Between(res.Body, "Weeding", "</details>"), "@agenda.in|name=Garden")
+	pagetest.Want(t, pagetest.Between(res.Body, "Weeding", "</summary>"), "<bdi>Garden</bdi>")
+	res.WantNo("@agenda.in|name=Garden")
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/calendars/organizer"
+	"redhen/appliance/feature/calendars/organizer/ical"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/i18n"
 )
@@ -49,6 +50,8 @@ type eventView struct {
 	ShowsCalendar         bool   // the summary line names the calendar
 	TimeText              string // the time on this day
 	DateRangeText         string // the full date range, if the event spans several days
+	RepeatText            string // empty if the event does not repeat
+	ReminderText          string // empty if the event has no reminder
 	AllDay                bool   // the event fills the whole day
 }
 
@@ -160,6 +163,12 @@ func (or *organizerRequest) newEventView(o agendaEntry, start, end time.Time) ev
 	}
 	if o.CanEdit {
 		e.EditURL = or.eventURL("/calendar/event", o.Ref)
+	}
+	if o.Repeat != ical.RepeatNever {
+		e.RepeatText = or.Translate(repeatLabelKeys[o.Repeat])
+	}
+	if o.Reminder.IsSet {
+		e.ReminderText = or.formatReminder(int(o.Reminder.BeforeStart.Minutes()), o.IsAllDay)
 	}
 	before, after := o.Start.Before(start), o.End.After(end)
 	switch {

@@ -67,6 +67,11 @@ func (p *Pages) Routes() page.Routes {
 		"POST /import":           p.wrapHandler((*organizerRequest).handleImport),
 		"GET /import/{id}":       p.wrapHandler((*organizerRequest).handleImportResultPage),
 
+		"GET /contacts/import":       p.wrapHandler((*organizerRequest).handleImportPage),
+		"POST /contacts/import/undo": p.wrapHandler((*organizerRequest).handleUndoImport),
+		"POST /contacts/import":      p.wrapHandler((*organizerRequest).handleImport),
+		"GET /contacts/import/{id}":  p.wrapHandler((*organizerRequest).handleImportResultPage),
+
 		"GET /calendar/create":    p.sectionHandler(calendarSection, (*organizerRequest).handleNewCollectionPage),
 		"POST /calendar/create":   p.sectionForm(calendarSection, (*organizerRequest).handleCreateCollection),
 		"POST /calendar/undelete": p.sectionForm(calendarSection, (*organizerRequest).handleRestoreCollection),

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -57,7 +58,8 @@ func (or *organizerRequest) handleNewCollectionPage(s section) error {
 	unused := slices.IndexFunc(colours, func(colour string) bool {
 		return !slices.ContainsFunc(all, func(c organizer.Collection) bool { return strings.EqualFold(c.Colour, colour) })
 	})
-	return or.renderNewCollection(s, or.NewFormWithValues(map[string]string{"id": rand.Text(), "colour": colours[max(unused, 0)]}))
+	values := map[string]string{"id": rand.Text(), "colour": colours[max(unused, 0)], "then": or.query.Get("then")}
+	return or.renderNewCollection(s, or.NewFormWithValues(values))
 }
 
 func (or *organizerRequest) renderNewCollection(s section, form *page.Form) error {
@@ -78,7 +80,11 @@ func (or *organizerRequest) handleCreateCollection(s section, form *page.Form) e
 		or.addCollectionError(form, err)
 		return or.renderNewCollection(s, form)
 	}
-	return or.RedirectWithMessage(s.collectionURL("settings", c), or.Translate("collection.created", "title", c.Title))
+	next := s.collectionURL("settings", c)
+	if form.Get("then") == "import" { // the user came from the import page, which preselects the new calendar
+		next = "/import?calendar=" + url.QueryEscape(c.Name)
+	}
+	return or.RedirectWithMessage(next, or.Translate("collection.created", "title", c.Title))
 }
 
 func (or *organizerRequest) addCollectionError(form *page.Form, err error) {

@@ -84,7 +84,7 @@ func TestCollection_CreateRenameDeleteAndUndo(t *testing.T) {
 	e.newForm().submit("@event.added", "title", "Match", "calendar", club.Name)
 	e.post(settings, "Enter a name", "what", "rename", "title", "")
 	e.post(settings, `value="#2E7D4F" checked`, "what", "rename", "title", "<b>Team", "colour", "#2E7D4F")
-	pagetest.Want(t, e.get("/calendar"), "Calendar: &lt;b&gt;Team.", `fill="#2E7D4F"`)
+	pagetest.Want(t, e.get("/calendar"), "<bdi>&lt;b&gt;Team</bdi></span></span></summary>", `fill="#2E7D4F"`)
 
 	deleted := e.post(settings, "deleted.", "what", "remove")
 	e.assertDay("2026-03-25", "")

@@ -56,9 +56,9 @@ var entryLists = [vcard.ListCount]entryList{
 		kinds: []string{"home", "work", ""},
 		parts: []entryPart{
 			{index: 0, suffix: "-street", labelKey: "contact.street"},
-			{index: 3, suffix: "-postcode", labelKey: "contact.postcode"},
 			{index: 1, suffix: "-town", labelKey: "contact.town"},
 			{index: 2, suffix: "-region", labelKey: "contact.region"},
+			{index: 3, suffix: "-postcode", labelKey: "contact.postcode"},
 			{index: 4, suffix: "-country", labelKey: "contact.country"},
 		},
 	},

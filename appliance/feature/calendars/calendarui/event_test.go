@@ -145,6 +145,14 @@ func (e *testEnv) editForm(date string) testForm { return e.form(e.editPage(date
 
 const choir = "SUMMARY:Choir|DTSTART;TZID=Europe/Berlin:20260317T190000|DTEND;TZID=Europe/Berlin:20260317T200000|RRULE:FREQ=WEEKLY"
 
+func TestDay_ShowsRepeatAndReminder(t *testing.T) {
+	e := newTestEnv(t)
+	e.putAsApp("choir", choir+"|BEGIN:VALARM|ACTION:DISPLAY|TRIGGER:-PT15M|END:VALARM")
+	e.putAsApp("once", "SUMMARY:Once|DTSTART:20260325T080000")
+	pagetest.Want(t, e.get("/calendar?date=2026-03-24"), "Repeat: Weekly", "Reminder: 15 minutes before")
+	pagetest.WantNo(t, e.get("/calendar?date=2026-03-25"), "Repeat:", "Reminder:")
+}
+
 func TestMonth_ShowsWholeWeeksAndSelectedDay(t *testing.T) {
 	e := newTestEnv(t)
 	e.putAsApp("choir", choir)

@@ -6,6 +6,7 @@ import (
 	"io"
 	"mime/multipart"
 	"slices"
+	"strings"
 
 	"redhen/appliance/feature/calendars/organizer"
 	"redhen/appliance/feature/calendars/organizer/csvimport"
@@ -20,8 +21,23 @@ const maxCollectionNameLen = 1024
 // importFormBody is the template data of the import form. The destinations are the calendars and
 // address books that the user may edit.
 type importFormBody struct {
+	importOrigin
 	Calendars, AddressBooks []collectionOption
 	RecentImports           []recentImport
+}
+
+// importOrigin says whether the import pages were opened from Calendar or from Contacts. Both accept
+// the same files.
+type importOrigin struct {
+	FormURL        string
+	IsFromContacts bool
+}
+
+func (or *organizerRequest) importOrigin() importOrigin {
+	if strings.HasPrefix(or.R.URL.Path, "/contacts/") {
+		return importOrigin{FormURL: "/contacts/import", IsFromContacts: true}
+	}
+	return importOrigin{FormURL: "/import"}
 }
 
 type collectionOption struct{ Name, Title string }
@@ -46,7 +62,7 @@ func (or *organizerRequest) recentImports() (list []recentImport, err error) {
 }
 
 func (or *organizerRequest) renderImportForm(f *page.Form) (err error) {
-	var b importFormBody
+	b := importFormBody{importOrigin: or.importOrigin()}
 	if b.Calendars, err = or.collectionOptions(organizer.KindCalendar); err != nil {
 		return err
 	}

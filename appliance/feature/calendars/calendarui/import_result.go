@@ -13,6 +13,7 @@ import (
 
 // importSummary is the translated outcome of importing a file, or of undoing an import.
 type importSummary struct {
+	importOrigin
 	Heading                string
 	Lines                  []string
 	ErrorText              string // why the import was aborted
@@ -46,13 +47,14 @@ var noticeMessages = map[organizer.NoticeKind][2]string{
 }
 
 func (or *organizerRequest) redirectToImportSummary(summary importSummary) {
-	or.Redirect("/import/" + or.FlashStore.Put(or.UserSession.Account, summary, time.Hour))
+	summary.importOrigin = or.importOrigin()
+	or.Redirect(summary.FormURL + "/" + or.FlashStore.Put(or.UserSession.Account, summary, time.Hour))
 }
 
 func (or *organizerRequest) handleImportResultPage() error {
 	r, ok := page.GetFlash[importSummary](or.FlashStore, or.UserSession.Account, or.R.PathValue("id"))
 	if !ok {
-		or.Redirect("/import")
+		or.Redirect(or.importOrigin().FormURL)
 		return nil
 	}
 	return or.Render("imported", page.Page{Title: or.Translate("calendar-import.title"), ActiveTab: "more", ExtraStylesheet: stylesheet, Body: r})

@@ -38,6 +38,9 @@ type Occurrence struct {
 	Ref EventRef
 	// CanEdit is true if the user may change the event.
 	CanEdit bool
+	// Repeat says how the series recurs to which the occurrence belongs.
+	Repeat   ical.Repeat
+	Reminder ical.Reminder
 }
 
 // Agenda lists the events in a time range.
@@ -79,9 +82,16 @@ func (a *Agenda) addDoubts(c Collection, e *ical.Event, occursInRange bool) {
 // add records the occurrences of an event.
 func (a *Agenda) add(c Collection, it Item, times []ical.Occurrence) {
 	a.addDoubts(c, it.summary.event, len(times) > 0)
+	repeat := it.summary.event.Repeat()
 	for _, t := range times {
 		if !t.Cancelled {
-			a.Occurrences = append(a.Occurrences, Occurrence{t.Title, t.Location, t.Notes, t.Start, t.End, t.AllDay, c.Title, c.Colour, c.pathInOwnSpace(it), EventRef{c.Name, it.Name, t.ID}, c.CanEdit()})
+			a.Occurrences = append(a.Occurrences, Occurrence{
+				Title: t.Title, Location: t.Location, Notes: t.Notes,
+				Start: t.Start, End: t.End, IsAllDay: t.AllDay,
+				CalendarTitle: c.Title, CalendarColour: c.Colour,
+				FilePath: c.pathInOwnSpace(it), Ref: EventRef{c.Name, it.Name, t.ID}, CanEdit: c.CanEdit(),
+				Repeat: repeat, Reminder: t.Reminder(),
+			})
 		}
 	}
 }

@@ -110,9 +110,9 @@ func TestImport_SampleExportsDisplayCorrectly(t *testing.T) {
 		"14 Apr 19:00–14 Apr 20:30 Chor Große Straße 1, Hinterhaus",
 	})
 	assertEqual(t, d.contactLines(), []string{
-		"Änne Müster||[{mobile +49 151 0000001 } { 030 000002 Büro}]|[{home aenne@example.com }]|[{home Große Straße 1, Hinterhaus, 50667 Köln }]|{1980 4 12}",
+		"Änne Müster||[{mobile +49 151 0000001 } { 030 000002 Büro}]|[{home aenne@example.com }]|[{home Große Straße 1\nHinterhaus\nKöln\n50667 }]|{1980 4 12}",
 		"Ben Test||[{home +1-555-0100 }]|[]|[]|{0 4 12}",
 		"Example Taxi|Example Taxi|[{work 0800 000003 }]|[]|[]|{0 0 0}",
-		"Zoë Exämple|Müller & Söhne, Küche|[{mobile +44 7700 900001 }]|[{ zoe@example.com }]|[{work 1 Mill Lane, EX1 1AA Exampleton, United Kingdom }]|{0 2 29}",
+		"Zoë Exämple|Müller & Söhne, Küche|[{mobile +44 7700 900001 }]|[{ zoe@example.com }]|[{work 1 Mill Lane\nExampleton\nEX1 1AA\nUnited Kingdom }]|{0 2 29}",
 	})
 }

@@ -61,16 +61,29 @@ func (r ruleParts) withoutDefaults(start time.Time) ruleParts {
 
 // readRepeat classifies the recurrence of the main component.
 func (e *Editor) readRepeat() Repeat {
-	rules := e.main.AllProperties("RRULE")
-	if len(rules) != 1 || e.main.FirstProperty("RDATE").Name != "" {
+	return classifyRepeat(e.main, e.seriesStart().wallClock)
+}
+
+// Repeat says how the event recurs.
+func (e *Event) Repeat() Repeat {
+	if main := e.mainEntry(); main != nil {
+		return main.repeat
+	}
+	return RepeatNever
+}
+
+// classifyRepeat classifies the recurrence of a recurring component with the given start.
+func classifyRepeat(p *contentline.Component, start time.Time) Repeat {
+	rules := p.AllProperties("RRULE")
+	if len(rules) != 1 || p.FirstProperty("RDATE").Name != "" {
 		return RepeatCustom
 	}
-	r := slices.DeleteFunc(splitRule(rules[0]).withoutDefaults(e.seriesStart().wallClock), func(part string) bool { return strings.HasPrefix(part, "WKST=") })
+	r := slices.DeleteFunc(splitRule(rules[0]).withoutDefaults(start), func(part string) bool { return strings.HasPrefix(part, "WKST=") })
 	r = slices.DeleteFunc(r, isRuleEnd)
 	if _, known := repeatIntervals[r.frequency()]; !known || len(r) > 1 {
 		return RepeatCustom
 	}
-	return r.frequency()
+	return Repeat(strings.Clone(string(r.frequency()))) // a cached event must not keep its file in memory
 }
 
 // setRepeat gives p the rule for r, if r is one of the four plain frequencies.

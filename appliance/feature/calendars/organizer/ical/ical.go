@@ -63,6 +63,8 @@ type eventEntry struct {
 	exclusionRules    []rrule.Rule
 	extraDates        []recurrenceDate
 	excludedDates     []dateTime
+	repeat            Repeat
+	reminder          Reminder
 }
 
 // recurs reports whether the entry has a recurrence rule or additional dates.
@@ -236,6 +238,10 @@ func (ep *entryParser) parseEntry(p *contentline.Component) eventEntry {
 	}
 	e.duration, _ = parseDuration(p.FirstProperty("DURATION").Value)
 	ep.parseRecurrence(p, &e)
+	if e.recurs() {
+		e.repeat = classifyRepeat(p, e.start.wallClock)
+	}
+	_, e.reminder = findReminder(p)
 	return e
 }
 

@@ -28,6 +28,9 @@ type Occurrence struct {
 	entry         *eventEntry // the entry that supplies the details
 }
 
+// Reminder returns the reminder of the occurrence.
+func (o Occurrence) Reminder() Reminder { return o.entry.reminder }
+
 // HasStart reports whether the event has a start time. A to-do does not need one.
 func (e *Event) HasStart() bool {
 	return !slices.ContainsFunc(e.mainAndExceptions, func(n eventEntry) bool { return !n.hasStart })

@@ -83,7 +83,7 @@ func identifyContact(c *contentline.Component) Identity {
 			id.Mobiles = appendDigest(id.Mobiles, phoneKey(phone.Value))
 		}
 	}
-	for _, address := range card.Addresses {
+	for _, address := range vcard.AddressesForMatching(c) {
 		id.Places = appendDigest(id.Places, foldText(address.Value))
 	}
 	return Identity{Content: digestOf(new(merger).fieldsOf(c).hash()), Name: digestOf(words...), Contact: id}

@@ -123,11 +123,21 @@ func contactMethodKind(l contentline.Property) string {
 	return ""
 }
 
-// formatAddress formats an ADR property with the street first and the postal code before the town.
-// No single order is correct in all countries.
+// formatAddress formats an ADR property with one part per line, because countries differ in how they
+// combine the town and the postal code.
 func formatAddress(l contentline.Property) string {
 	f := l.SplitValue(7)
-	return contentline.JoinNonEmpty(", ", strings.Split(contentline.JoinNonEmpty("\n", f[2], f[1], f[0], contentline.JoinNonEmpty(" ", f[5], f[3]), f[4], f[6]), "\n")...)
+	return contentline.JoinNonEmpty("\n", strings.Split(contentline.JoinNonEmpty("\n", f[2], f[1], f[0], f[3], f[4], f[5], f[6]), "\n")...)
+}
+
+// AddressesForMatching returns the postal addresses of a card, each on one line. The import history
+// stores digests of these lines, so their format must not change.
+func AddressesForMatching(card *contentline.Component) []ContactMethod {
+	return contactMethods(card, "ADR", func(l contentline.Property) string {
+		f := l.SplitValue(7)
+		lines := contentline.JoinNonEmpty("\n", f[2], f[1], f[0], contentline.JoinNonEmpty(" ", f[5], f[3]), f[4], f[6])
+		return contentline.JoinNonEmpty(", ", strings.Split(lines, "\n")...)
+	})
 }
 
 // parseBirthday parses 1980-04-12, 19800412 and --0412, optionally followed by a time. Apple writes
