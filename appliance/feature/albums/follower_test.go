@@ -119,6 +119,25 @@ func TestFollower_PassesOnChanges(t *testing.T) {
 	})
 }
 
+func TestFollower_HidesRestoredCopyOfFormerMember(t *testing.T) {
+	withTestEnv(t, func(f testEnv) {
+		a := f.createAlbum("Summer")
+		e, ownersView, ctx := f.follow("adder", a), f.userFS("owner", a.SpaceName), f.t.Context()
+		e.add("/a.jpg")
+		photo, err := ownersView.Stat(ctx, "/a.jpg")
+		e.must(err)
+		e.done(ownersView.Remove(ctx, photo.Path, space.WriteOptions{}))
+		e.must(albumsOf(f).Leave(ctx, f.accountIDs["adder"], a.SpaceName))
+		time.Sleep(time.Minute)
+		e.done(ownersView.RestoreFromTrash(ctx, photo.NodeID, space.WriteOptions{}))
+		e.must(errOf(ownersView.Stat(ctx, "/a.jpg")))
+
+		e.set(e.own, "/a.jpg", photometa.VisibilityProp, []byte("hidden"))
+		time.Sleep(6 * time.Minute)
+		f.wantErr("the hidden photo", errOf(ownersView.Stat(ctx, "/a.jpg")), space.ErrNotFound)
+	})
+}
+
 // Uploads change the folder of the originals, so the follower relies on the names that have changed.
 func TestFollower_FindsRandomEditsAmongUploads(t *testing.T) {
 	withTestEnv(t, func(f testEnv) {

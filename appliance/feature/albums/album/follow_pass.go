@@ -66,7 +66,7 @@ type followPass struct {
 	searchedDigest catalog.Digest              // of the user's root folder before ownFiles was read
 	trash          *trashIndex                 // read on demand
 	albumChanges   []<-chan struct{}
-	needsLaterPass bool // a later pass must look for the original of a new file, or for a lost one
+	needsLaterPass bool // a later pass must look for a new or lost original, or into a skipped album
 }
 
 // followedAlbum is an album during a pass.
@@ -138,7 +138,7 @@ func (p *followPass) readCopies(ctx context.Context, a followedAlbum, index *alb
 	if err != nil {
 		return nil, err
 	}
-	isStale := index.copies == nil || digest != index.digest
+	isStale := (index.copies == nil && !index.isIrrelevant) || digest != index.digest
 	for _, c := range index.copies {
 		isStale = isStale || !p.isCurrent(ctx, c)
 	}
@@ -160,13 +160,21 @@ func (p *followPass) readCopies(ctx context.Context, a followedAlbum, index *alb
 			files = append(files, file)
 		}
 	})
-	if err == nil {
-		index.digest = digest
-		index.copies = copies
-		index.isIrrelevant = len(copies) == 0 && !hasOwnPhotos
-		index.hasOwnPhotos = hasOwnPhotos
+	if err != nil {
+		return nil, err
 	}
-	return files, err
+	index.digest = digest
+	index.copies = copies
+	index.isIrrelevant = len(copies) == 0 && !hasOwnPhotos
+	index.hasOwnPhotos = hasOwnPhotos
+	select {
+	case <-index.rootChanged:
+		// The walk may have seen a pending write. If that is rejected, the album has its old digest again.
+		index.digest = catalog.Digest{}
+		index.isIrrelevant = false
+	default:
+	}
+	return files, nil
 }
 
 // rootDigest returns the current digest of an album.

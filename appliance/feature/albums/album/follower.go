@@ -27,6 +27,9 @@ const (
 	// recheckDelay is the time from a change until one further pass. That pass finds the copies that
 	// were being written during the change, in albums of whose changes this box is not told.
 	recheckDelay = 30 * time.Second
+	// otherAlbumsInterval limits how often a user's changes make a pass look into the albums that had no
+	// file of theirs, and to which they cannot add. A restore or a rewind can bring such a file back.
+	otherAlbumsInterval = 5 * time.Minute
 )
 
 // Replica tells a [Follower] what this box knows of a space. It is implemented by [raftnode.Space].
@@ -114,6 +117,9 @@ type ownerFollower struct {
 	own       *space.FS
 	startedAt time.Time
 	albums    map[ident.ShardID]*albumIndex
+	// See otherAlbumsInterval. othersDigest is that of the own space when those albums were all read.
+	othersVisitedAt time.Time
+	othersDigest    catalog.Digest
 }
 
 // role says what a box may pass on for a space.
@@ -206,29 +212,58 @@ func (p *followPass) run(ctx context.Context) error {
 	additions := AdditionsIn(root)
 	p.trackAlbums(spaces)
 	var errs []error
-	for _, sp := range spaces {
+	var others []int // indexes into spaces
+	for i, sp := range spaces {
 		index := p.albums[sp.ID]
-		isRecorded := slices.ContainsFunc(additions, func(a Addition) bool { return a.Album == sp.ID })
-		mayGetPhotos := sp.PermissionOf(p.owner) >= circlestate.PermissionAdd || isRecorded
-		if index.isIrrelevant && !mayGetPhotos && !index.couldGetPhotos {
-			continue
-		}
-		if p.onlyHides && !p.Replica(sp.ID).Partitioned() {
-			continue
-		}
-		err := p.followAlbum(ctx, sp, index)
-		if err == nil {
-			index.couldGetPhotos = mayGetPhotos
-		}
-		errs = append(errs, err)
-		if p.isUnrecordedFormerAlbum(sp, index, additions) {
-			errs = append(errs, p.recordFormerAlbum(ctx, sp.ID))
-		}
-		if index.isIrrelevant && !index.couldGetPhotos { // that is true of most users and albums
-			*index = albumIndex{isIrrelevant: true}
+		if index.isIrrelevant && !index.couldGetPhotos && !p.mayGetPhotos(sp, additions) {
+			others = append(others, i)
+		} else {
+			errs = append(errs, p.visitAlbum(ctx, sp, additions))
 		}
 	}
-	return errors.Join(errs...)
+	if len(others) == 0 || root.DirDigest == p.othersDigest {
+		return errors.Join(errs...)
+	}
+	if p.Now().Sub(p.othersVisitedAt).Abs() < otherAlbumsInterval {
+		p.needsLaterPass = true
+		return errors.Join(errs...)
+	}
+	p.othersVisitedAt = p.Now()
+	for _, i := range others {
+		errs = append(errs, p.visitAlbum(ctx, spaces[i], additions))
+	}
+	err = errors.Join(errs...)
+	if err == nil && !p.onlyHides {
+		p.othersDigest = root.DirDigest
+	}
+	return err
+}
+
+// mayGetPhotos reports whether the owner or somebody else can put the owner's photos into an album.
+func (p *followPass) mayGetPhotos(sp circlestate.Space, additions []Addition) bool {
+	if sp.PermissionOf(p.owner) >= circlestate.PermissionAdd {
+		return true
+	}
+	return slices.ContainsFunc(additions, func(a Addition) bool { return a.Album == sp.ID })
+}
+
+// visitAlbum updates the owner's copies in one album, and the album's index.
+func (p *followPass) visitAlbum(ctx context.Context, sp circlestate.Space, additions []Addition) error {
+	if p.onlyHides && !p.Replica(sp.ID).Partitioned() {
+		return nil
+	}
+	index := p.albums[sp.ID]
+	err := p.followAlbum(ctx, sp, index)
+	if err == nil {
+		index.couldGetPhotos = p.mayGetPhotos(sp, additions)
+	}
+	if p.isUnrecordedFormerAlbum(sp, index, additions) {
+		err = errors.Join(err, p.recordFormerAlbum(ctx, sp.ID))
+	}
+	if index.isIrrelevant && !index.couldGetPhotos { // that is true of most users and albums
+		*index = albumIndex{isIrrelevant: true, digest: index.digest}
+	}
+	return err
 }
 
 // trackAlbums gives each of the albums an index, and drops the indexes of all others.
