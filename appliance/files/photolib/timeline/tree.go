@@ -138,7 +138,8 @@ func readFolder(ctx context.Context, fs *space.FS, owner ident.AccountID, dir sp
 		f.isUnconfirmed = read.ConfirmedDigest(ctx) != f.digest
 	}
 	if errors.Is(err, space.ErrNotFound) || errors.Is(err, space.ErrNotDirectory) {
-		return &folderNode{path: dir.Path, photoFolder: f.photoFolder}, nil // the folder was deleted just now
+		// The folder was deleted just now, by a write that may still be rejected.
+		return &folderNode{path: dir.Path, photoFolder: f.photoFolder, isUnconfirmed: true}, nil
 	} else if err != nil {
 		return nil, err
 	}
