@@ -30,10 +30,13 @@ func (s *Service) loadRequestEntries(ctx context.Context, user ident.AccountID, 
 		return nil, err
 	}
 	cache := map[string][]Entry{}
+	isRead := map[string]bool{} // several links can lead to one folder
 	for _, link := range links {
-		if !link.AllowUpload {
+		folder := string(link.CatalogNodeID[:])
+		if !link.AllowUpload || isRead[folder] {
 			continue
 		}
+		isRead[folder] = true
 		var children []space.Info
 		target, err := fs.Locate(ctx, link.CatalogNodeID[:])
 		if err == nil {
