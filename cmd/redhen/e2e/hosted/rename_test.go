@@ -84,7 +84,7 @@ func TestNewName_UsersKeepTheirAccounts(t *testing.T) {
 		logsIn("vault", circleDomain)
 		logsIn("toots", circleDomain)
 
-		mill.phone.Get("/circle/name?way=rfc2136").WantText("vault: Its logins keep using", "toots: GoToSocial can’t change its address")
+		mill.phone.Get("/circle/name?way=rfc2136").WantText("vault: Its logins keep using", "toots: Keep "+circleDomain)
 		mill.phone.PostForm("/circle/name", "way", "rfc2136", "domain", newDomain, "zone", zone, "server", nameServer,
 			"key-name", publicname.TSIGKeyName, "key", publicname.TSIGKey, "password", password).WantStatus(200)
 		anna = mill.awaitName(newDomain)
