@@ -71,7 +71,7 @@ func TestEarlyAck_PhotosFromHomeDoNotWaitForTheUplink(t *testing.T) {
 			b.Get("/devices").WantText("@devices.waiting.all").WantNo("@devices.free.text~You can delete photos")
 			b.Get("/connect").WantText("@connect.deletes.unsafe")
 		}
-		page.Get("/files/robin/Camera/24.jpg").WantText("@kept.waiting~Copying", "@where.growing")
+		page.Get("/files/robin/Camera/24.jpg").WantText("@kept.waiting~been copied", "@where.growing")
 
 		fromOutside := func(r *appliancetest.Browser) *appliancetest.Browser {
 			r.ClientAddr, r.SimulateTLS = netip.MustParseAddr("8.8.4.4"), true

@@ -273,7 +273,7 @@ func (p *phoneBrowser) checkFilesAfterHouseLoss(at *testBox, pictures []string) 
 		}
 	}
 	p.uploadFiles(pictures[20:])
-	p.waitForText("3 files uploaded", "Only stored in 1 house so far. Copying to other houses.")
+	p.waitForText("3 files uploaded", "Only stored in 1 house so far. Other houses get a copy automatically.")
 	p.navigate(at.URL() + "/circle")
 	p.waitForText("Only one copy is available right now", "Offline since")
 	p.checkPage("circle-fire")
