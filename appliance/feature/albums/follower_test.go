@@ -128,13 +128,40 @@ func TestFollower_HidesRestoredCopyOfFormerMember(t *testing.T) {
 		e.must(err)
 		e.done(ownersView.Remove(ctx, photo.Path, space.WriteOptions{}))
 		e.must(albumsOf(f).Leave(ctx, f.accountIDs["adder"], a.SpaceName))
-		time.Sleep(time.Minute)
+		time.Sleep(11 * time.Minute)
 		e.done(ownersView.RestoreFromTrash(ctx, photo.NodeID, space.WriteOptions{}))
 		e.must(errOf(ownersView.Stat(ctx, "/a.jpg")))
+		time.Sleep(3 * time.Second)
+		root, err := e.own.Stat(ctx, "/")
+		e.must(err)
+		if got := album.AdditionsIn(root); len(got) != 1 {
+			f.t.Errorf("the former member's list of albums with their photos is %v, want this album", got)
+		}
 
 		e.set(e.own, "/a.jpg", photometa.VisibilityProp, []byte("hidden"))
-		time.Sleep(6 * time.Minute)
+		time.Sleep(3 * time.Second)
 		f.wantErr("the hidden photo", errOf(ownersView.Stat(ctx, "/a.jpg")), space.ErrNotFound)
+	})
+}
+
+// The former member changes nothing after the restore, so only the album can wake their follower.
+func TestFollower_HidesCopyThatReturnsWithItsFolder(t *testing.T) {
+	withTestEnv(t, func(f testEnv) {
+		a := f.createAlbum("Summer")
+		e, ownersView, ctx := f.follow("adder", a), f.userFS("owner", a.SpaceName), f.t.Context()
+		e.writeFile(e.own, "/a.jpg", "a")
+		e.done(e.album.Mkdir(ctx, "/Day 1", space.WriteOptions{}))
+		e.must(errOf(album.CopyFiles(ctx, e.album, "/Day 1", e.own, "/a.jpg")))
+		folder, err := ownersView.Stat(ctx, "/Day 1")
+		e.must(err)
+		e.done(ownersView.Remove(ctx, folder.Path, space.WriteOptions{}))
+		e.must(albumsOf(f).Leave(ctx, f.accountIDs["adder"], a.SpaceName))
+		e.set(e.own, "/a.jpg", photometa.VisibilityProp, []byte("hidden"))
+		time.Sleep(11 * time.Minute)
+
+		e.done(ownersView.RestoreFromTrash(ctx, folder.NodeID, space.WriteOptions{}))
+		time.Sleep(3 * time.Second)
+		f.wantErr("the hidden photo", errOf(ownersView.Stat(ctx, "/Day 1/a.jpg")), space.ErrNotFound)
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"math"
 	"slices"
 	"time"
 
@@ -32,8 +33,10 @@ type albumIndex struct {
 	fs           *space.FS      // the whole album; nil before it is first read
 	digest       catalog.Digest // of the album when it was read; zero before that
 	copies       map[catalog.NodeID]*indexedCopy
-	isIrrelevant bool // the album has no file of this user
+	isIrrelevant bool // the album has no file of this user, not even in its trash
 	hasOwnPhotos bool // see isOwnPhoto
+	// hasTrashedFolder is set if the trash has a folder, with which anybody's copies can return unchecked.
+	hasTrashedFolder bool
 	// couldGetPhotos is set if the album could still get photos of the user when it was last read.
 	couldGetPhotos bool
 	// lastRoot is the digest of the local replica, which is valid until rootChanged is closed. It is zero
@@ -67,6 +70,7 @@ type followPass struct {
 	trash          *trashIndex                 // read on demand
 	albumChanges   []<-chan struct{}
 	needsLaterPass bool // a later pass must look for a new or lost original, or into a skipped album
+	needsPoll      bool // copies can return to an album of whose changes this box is not told
 }
 
 // followedAlbum is an album during a pass.
@@ -112,6 +116,9 @@ func (p *followPass) followAlbum(ctx context.Context, sp circlestate.Space, inde
 	files, err := p.readCopies(ctx, a, index)
 	if err != nil {
 		return fmt.Errorf("read album: %w", err)
+	}
+	if index.hasTrashedFolder && index.lastRoot == (catalog.Digest{}) {
+		p.needsPoll = true
 	}
 	if len(files) == 0 {
 		return nil
@@ -163,9 +170,14 @@ func (p *followPass) readCopies(ctx context.Context, a followedAlbum, index *alb
 	if err != nil {
 		return nil, err
 	}
+	trashed, err := p.listTrashedCandidates(ctx, a)
+	if err != nil {
+		return nil, err
+	}
 	index.digest = digest
 	index.copies = copies
-	index.isIrrelevant = len(copies) == 0 && !hasOwnPhotos
+	index.isIrrelevant = len(copies) == 0 && !hasOwnPhotos && len(trashed) == 0
+	index.hasTrashedFolder = slices.ContainsFunc(trashed, func(row catalog.TrashEntry) bool { return row.Entry.IsDir })
 	index.hasOwnPhotos = hasOwnPhotos
 	select {
 	case <-index.rootChanged:
@@ -175,6 +187,16 @@ func (p *followPass) readCopies(ctx context.Context, a followedAlbum, index *alb
 	default:
 	}
 	return files, nil
+}
+
+// listTrashedCandidates returns the items in an album's trash with which files of the owner can return.
+// The trash does not say whose files a folder holds.
+func (p *followPass) listTrashedCandidates(ctx context.Context, a followedAlbum) ([]catalog.TrashEntry, error) {
+	store := p.Albums.fullViewConfig(a.Space, p.owner).Store
+	return filterTrash(ctx, store.ListTrash, "", math.MaxInt, func(row catalog.TrashEntry) bool {
+		mayHoldOwnFiles := row.Entry.IsDir || row.Entry.Author == p.owner
+		return mayHoldOwnFiles && !isReactionsPath(row.Path)
+	})
 }
 
 // rootDigest returns the current digest of an album.

@@ -28,7 +28,8 @@ const (
 	// were being written during the change, in albums of whose changes this box is not told.
 	recheckDelay = 30 * time.Second
 	// otherAlbumsInterval limits how often a user's changes make a pass look into the albums that had no
-	// file of theirs, and to which they cannot add. A restore or a rewind can bring such a file back.
+	// file of theirs, and to which they cannot add. A history merge can bring such a file back. It is also
+	// how often an album without a local replica is polled while its trash has a folder.
 	otherAlbumsInterval = 5 * time.Minute
 )
 
@@ -158,6 +159,8 @@ func (f *ownerFollower) run(ctx context.Context) {
 			delay, retryDelay = retryDelay, min(2*retryDelay, maxRetryDelay)
 		case wasChanged && len(f.albums) > 0 || p.needsLaterPass:
 			delay, retryDelay = recheckDelay, time.Second
+		case p.needsPoll:
+			delay, retryDelay = otherAlbumsInterval, time.Second
 		}
 		select {
 		case <-time.After(min(max(minPassPause, passPauseFactor*time.Since(start)), leaderCheckInterval)):
