@@ -29,7 +29,7 @@ func TestPower_KeeperSeesConsequencesAndConfirms(t *testing.T) {
 		anna, password := mill.LoggedInBrowser("anna"), appliancetest.PasswordFor("anna")
 		anna.Get("/settings").WantStatus(http.StatusOK).WantHTML(`href="/box/log"`, `href="/box/restart"`)
 		anna.Get("/box/restart").WantHTML(`action="/box/restart"`, `action="/box/shutdown"`)
-		anna.Get("/box/shutdown").WantStatus(http.StatusOK).WantHTML("@power.others.none", "press its power button")
+		anna.Get("/box/shutdown").WantStatus(http.StatusOK).WantHTML("@power.others.none", "presses its power button")
 		oak.Join(mill, "ben")
 		w.WaitForReplication(2, 5*time.Minute)
 		anna.Get("/box/restart").WantStatus(http.StatusOK).WantHTML("@power.others.all", "Oak Street")
