@@ -204,6 +204,7 @@ func (a *Authenticator) CheckPassword(ctx context.Context, name, password string
 	}
 	user, err := a.authenticate(ctx, name, password, preferOriginalLoginNameOwner)
 	if err == nil {
+		recordUsedPassword(ctx, user, "")
 		slots.SetUser(ctx, user.ID)
 	}
 	return user.ID, err

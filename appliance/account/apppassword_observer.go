@@ -37,13 +37,13 @@ func (a *Authenticator) ReportDigestLogin(ctx context.Context, id ident.AccountI
 // notifyAppPasswordObserver reports the user's app password for which wasUsed returns true. The
 // caller must already have verified the password.
 func notifyAppPasswordObserver(ctx context.Context, user circlestate.Account, wasUsed func(appPasswordRecord) bool) {
-	observe, ok := ctx.Value(appPasswordObserverKey{}).(AppPasswordObserver)
-	if !ok {
-		return
-	}
+	observe, hasObserver := ctx.Value(appPasswordObserverKey{}).(AppPasswordObserver)
 	for _, p := range user.AppPasswords {
 		if r, err := decodeAppPasswordRecord(p.PasswordRecord); err == nil && wasUsed(r) {
-			observe(user.ID, p.ID)
+			recordUsedPassword(ctx, user, p.ID)
+			if hasObserver {
+				observe(user.ID, p.ID)
+			}
 			return
 		}
 	}

@@ -62,11 +62,16 @@ func RobinBasicAuth() string { return BasicAuth("robin", PasswordFor("robin")) }
 // DigestAuth returns the Authorization header that answers the Digest challenge in a response, for
 // a GET request, as Windows does.
 func DigestAuth(challenge pagetest.Response, login, password, path string) string {
+	return DigestAuthFor(http.MethodGet, challenge, login, password, path)
+}
+
+// DigestAuthFor is like [DigestAuth] for any method.
+func DigestAuthFor(method string, challenge pagetest.Response, login, password, path string) string {
 	sum := func(parts ...string) string { return fmt.Sprintf("%x", md5.Sum([]byte(strings.Join(parts, ":")))) }
 	_, nonce, _ := strings.Cut(strings.Join(challenge.Header.Values("WWW-Authenticate"), " "), `nonce="`)
 	nonce, _, _ = strings.Cut(nonce, `"`)
 	return fmt.Sprintf(`Digest username=%q, realm=%q, nonce=%q, uri=%q, cnonce="c", nc=00000001, qop=auth, response=%q`,
-		login, account.DigestRealm, nonce, path, sum(sum(login, account.DigestRealm, password), nonce, "00000001", "c", "auth", sum("GET", path)))
+		login, account.DigestRealm, nonce, path, sum(sum(login, account.DigestRealm, password), nonce, "00000001", "c", "auth", sum(method, path)))
 }
 
 // SendClientRequest sends a request without cookies and with the given Authorization header, as a

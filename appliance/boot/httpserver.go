@@ -109,6 +109,7 @@ func (f *frontends) newNetworkHandler(ctx context.Context) http.Handler {
 	handler = f.withSiteIsolation(handler)
 	handler = f.features.wrap(core.StageDevices, handler)
 	handler = account.IdentifyDevices(handler)
+	handler = f.core.Authenticator.RecheckPasswords(handler)
 	handler = f.core.Gateway.RouteByHost(handler, http.HandlerFunc(f.webServer.ServeComingSoon), f.isAppRequest)
 	handler = f.features.wrap(core.StageRaw, handler)
 	handler = f.names.own().MarkForeign(handler)

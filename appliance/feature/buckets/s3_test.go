@@ -88,6 +88,25 @@ func TestPut_RefusedRequestChangesNothing(t *testing.T) {
 	})
 }
 
+func TestPut_FailsIfTheKeyIsRevokedMeanwhile(t *testing.T) {
+	bucketstest.WithCircle(t, testFeatures, 1, func(t *testing.T, at []bucketstest.Client) {
+		c, lost := at[0], at[0].WithKey(bucket.KeyOptions{})
+		c.Expect("200", "PUT /eggs/a", "original")
+		reader, writer := io.Pipe()
+		go func() {
+			defer writer.Close()
+			io.WriteString(writer, "slow ")
+			time.Sleep(time.Second)
+			if err := bucketsOf(c.Box).RevokeKey(t.Context(), lost.Key.Account, lost.Key.ID); err != nil {
+				t.Error(err)
+			}
+			io.WriteString(writer, "upload")
+		}()
+		lost.Send("PUT /eggs/a", reader).WantStatus(403).WantHTML("InvalidAccessKeyId")
+		c.Expect("200 original$", "GET /eggs/a", "")
+	})
+}
+
 func TestAccessKeys_AreLimitedToTheirRights(t *testing.T) {
 	bucketstest.WithCircle(t, testFeatures, 1, func(t *testing.T, at []bucketstest.Client) {
 		c, all, reader := at[0], at[0].WithKey(bucket.KeyOptions{}), at[0].WithKey(bucket.KeyOptions{IsReadOnly: true})

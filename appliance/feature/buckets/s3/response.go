@@ -36,8 +36,9 @@ type client struct{ *request }
 // Read reads from the request body. All errors except io.EOF are S3 errors.
 func (c client) Read(p []byte) (int, error) {
 	n, err := c.r.Body.Read(p)
+	_, isRefused := errors.AsType[*s3error.Error](err)
 	switch {
-	case err == nil || err == io.EOF:
+	case err == nil || err == io.EOF || isRefused:
 		return n, err
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return n, s3error.RequestTimeout.Withf("The client sent nothing for %v.", stall.Timeout)

@@ -157,7 +157,25 @@ func (q *request) useAccessKey(id string, verify func(secret string) error) (err
 	if err := verify(q.accessKey.Secret); err != nil {
 		return err
 	}
-	if q.accessKey.IsExposed && !account.IsAtHome(q.ctx) {
+	if q.run == nil { // every write of a run is conditional on its lease
+		q.r = q.r.WithContext(q.ctx)
+		q.r.Body = account.NewCheckedBody(q.r.Body, q.recheckAccessKey)
+	}
+	return q.checkExposure(q.accessKey)
+}
+
+// recheckAccessKey returns an S3 error if the request's key has stopped working since it was verified.
+func (q *request) recheckAccessKey() error {
+	key, err := q.cfg.Buckets.LookupKey(q.ctx, q.accessKey.ID)
+	if err != nil {
+		return q.translateError(err)
+	}
+	return q.checkExposure(key)
+}
+
+// checkExposure refuses a key that a stolen box knows, unless the client is on a home network.
+func (q *request) checkExposure(key bucket.Key) error {
+	if key.IsExposed && !account.IsAtHome(q.ctx) {
 		return s3error.AccessDenied.Withf("A stolen box knows this access key, so it works only on a home network. Create a new key, or restart the service that has it.")
 	}
 	return nil

@@ -64,15 +64,16 @@ func (s Server) serve(w http.ResponseWriter, r *http.Request, authenticate authe
 	}
 	w.Header().Set("Cache-Control", "no-store")
 	in, err := s.readRequest(w, r, by, op)
-	if err != nil {
-		s.writeError(w, err)
-		return
-	}
-	// A client can delay its body until after its password or token has been revoked.
+	// A client can delay its body until after its password or token has been revoked. That may also be
+	// why the body could not be read.
 	if _, hasJSON := api.RequestFields(op.In); hasJSON {
 		if by, ok = authenticate(w, r, op.Declaration); !ok {
 			return
 		}
+	}
+	if err != nil {
+		s.writeError(w, err)
+		return
 	}
 	out, err := s.Operations.Run(r.Context(), by, op.Route, in)
 	switch {
