@@ -80,6 +80,33 @@ func TestBurst_IsNoWarningInTheBrowserThatMadeIt(t *testing.T) {
 	})
 }
 
+func TestBurst_IsEmailedWhileAnEarlierOneIsUndismissed(t *testing.T) {
+	testtier.LongOnly(t)
+	var mails appliancetest.FakeMailServer
+	withAuditedBox(t, appliancetest.Config{SendMail: mails.Send}, func(t *testing.T, _ *appliancetest.Env, b *appliancetest.Box) {
+		ada, ben := appliancetest.MustAccountID(t, b, "ada"), appliancetest.MustAccountID(t, b, "ben")
+		must(t, b.Core().Alerts.SetMailServer(t.Context(), ada, mail.Server{Host: "smtp.example.org", FromAddress: "box@example.org"}))
+		must(t, b.Core().Alerts.SetEmailAddress(t.Context(), ben, "ben@example.org"))
+		own, other := b.LoggedInBrowser("ben"), b.LoggedInBrowser("ben")
+		files := testkit.Value(b.OpenUserSpace(t.Context(), "ben"))
+		// The last burst stands for one that was made with a copy of the first browser's cookie.
+		for n, browser := range []*appliancetest.Browser{own, other, own} {
+			folder := fmt.Sprint("/Folder", n)
+			testkit.Value(files.Mkdir(t.Context(), folder, space.WriteOptions{}))
+			for i := range 25 {
+				b.MustWrite("ben", fmt.Sprintf("%s/%d.txt", folder, i), []byte("text"))
+			}
+			time.Sleep(10 * time.Minute)
+			before := len(mails.EmailsTo("ben"))
+			browser.PostForm("/files/ben" + folder + "?do=remove")
+			time.Sleep(30 * time.Minute)
+			if got := len(mails.EmailsTo("ben")) - before; got != 1 {
+				t.Errorf("burst %d caused %d emails, want 1", n+1, got)
+			}
+		}
+	})
+}
+
 func TestSidebar_DoesNotWarnOfANewWebsite(t *testing.T) {
 	testtier.LongOnly(t)
 	appliancetest.WithWebCircle(t, testFeatures, []string{"anna", "ben", "cleo"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {

@@ -2,6 +2,7 @@ package boot
 
 import (
 	"context"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"time"
@@ -42,7 +43,8 @@ func newAlerter(c *core.Core, features *features) *alert.Notifier {
 	})
 }
 
-// burstFacts returns the bursts of changes that call for an alert.
+// burstFacts returns the bursts of changes that call for an alert. Each gets its own, because nobody
+// dismisses a burst that they have made on purpose.
 func burstFacts(ctx context.Context, c *core.Core, maxAge time.Duration) (list []facts.Burst) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -55,6 +57,12 @@ func burstFacts(ctx context.Context, c *core.Core, maxAge time.Duration) (list [
 			}
 		}
 		list = append(list, b)
+		for _, later := range n.Later {
+			b.Start, b.FileCount = later.Start, later.FileCount
+			// Only the hour counts, because the start can move when the first files are restored.
+			b.LaterID = fmt.Sprint(" ", later.Device.ID, " ", later.Start.Truncate(time.Hour).Unix())
+			list = append(list, b)
+		}
 	}
 	return list
 }

@@ -111,6 +111,8 @@ type Notice struct {
 	Burst
 	// OfOtherDevice is the earliest suspicious burst of a device other than that of Burst, or zero.
 	OfOtherDevice Burst
+	// Later lists the suspicious bursts after Burst, oldest first.
+	Later []Burst
 }
 
 // burstWatch caches the notice of one space. Service.mu guards it.
@@ -131,7 +133,7 @@ func (w *burstWatch) notice(now time.Time) (Notice, bool) {
 	if len(current) == 0 {
 		return Notice{}, false
 	}
-	n := Notice{Burst: current[0]}
+	n := Notice{Burst: current[0], Later: current[1:]}
 	if i := slices.IndexFunc(current, func(b Burst) bool { return b.Device != n.Device }); i >= 0 {
 		n.OfOtherDevice = current[i]
 	}

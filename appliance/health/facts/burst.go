@@ -8,4 +8,6 @@ type Burst struct {
 	ManagerLogins []string // the users who can undo the changes
 	Start         time.Time
 	FileCount     int
+	// LaterID tells a later burst of a space from the others. It is empty for the earliest one.
+	LaterID string
 }

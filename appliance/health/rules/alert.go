@@ -56,8 +56,8 @@ func (c *ruleContext) alertFor(r faultRule, found finding) (a status.Alert, ok b
 		a.Key, a.Policy = "away "+found.messageArgs["house"], status.PolicyLongDelay
 		a.Since, a.NeedsNoAction = c.houseOfflineSince(found.messageArgs["house"]), found.messageVariant == string(status.RepairDone)
 	case status.CodeManyFilesChanged:
-		a.Key, a.Policy = fmt.Sprint(r.code, " ", a.AffectedSpaces), status.PolicyImmediate
-		a.GroupKey, a.ForAffectedUsersOnly = a.Key, true
+		a.GroupKey, a.ForAffectedUsersOnly = fmt.Sprint(r.code, " ", a.AffectedSpaces), true
+		a.Key, a.Policy = a.GroupKey+found.alertSubject, status.PolicyImmediate
 	case status.CodeDeviceStopped:
 		a.Key = fmt.Sprint(r.code, " ", a.AffectedSpaces, " ", found.messageArgs["name"])
 		a.GroupKey, a.ForAffectedUsersOnly = a.Key, true

@@ -7,6 +7,7 @@ func findBursts(s *ruleContext) (found []finding) {
 		space, _ := s.report.SpaceByName(b.SpaceName)
 		f := newFinding("count", strconv.Itoa(b.FileCount), "space", space.Title)
 		f.since, f.affectedSpaces, f.affectedLogins = b.Start, []string{b.SpaceName}, b.ManagerLogins
+		f.alertSubject = b.LaterID
 		found = append(found, f)
 	}
 	return found
