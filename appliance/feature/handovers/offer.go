@@ -55,7 +55,7 @@ func (p *Pages) handleOfferBox(q *page.Request, f *page.Form, s handover.State) 
 	if _, err := p.HandoverManager.OfferBox(q.R.Context(), q.UserSession.Account, ident.BoxID(f.Get("box")), s.Users[i].ID, f.Get("password")); err != nil {
 		return renderFormError(q, f, err, p.renderOfferForm)
 	}
-	q.RememberOwnActions(page.KeeperAction(ident.BoxID(f.Get("box")), s.Users[i].ID))
+	q.RememberApprovals(page.KeeperAction(ident.BoxID(f.Get("box")), s.Users[i].ID))
 	return q.RedirectWithMessage(keepersPath, q.Translate("handover.hand.done", "to", s.Users[i].Name))
 }
 

@@ -76,7 +76,7 @@ func (p *Pages) handleSignTransfer(q *page.Request, f *page.Form, s handover.Sta
 	for _, b := range m.Boxes {
 		approvals = append(approvals, page.KeeperAction(b.ID, m.NewKeeper.ID))
 	}
-	q.RememberOwnActions(approvals...)
+	q.RememberApprovals(approvals...)
 	n := page.Flash{Text: q.Translate("handover.signed")}
 	switch args := []any{"to", m.NewKeeper.Name, "place", handover.FormatBoxes(q.Translator, m.Boxes)}; {
 	case remaining > 0 || m.Kind == handover.KindInheritance:

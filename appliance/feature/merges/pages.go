@@ -99,7 +99,7 @@ func (p *Pages) handleProposeMerge(q *page.Request, f *page.Form) error {
 	}
 	err := page.Run(q, SignMerge, MergeRequest{TicketText: f.Get("ticket"), Password: f.Get("password")})
 	if h, ok := errors.AsType[*circlemerge.RefusedError](err); err == nil || ok && h.ReasonCode == circlemerge.ReasonAlreadyPending { // the form was submitted twice
-		q.RememberOwnActions(page.MergeAction(q.BoxID))
+		q.RememberApprovals(page.MergeAction(q.BoxID))
 		q.Redirect(mergeProgressPath)
 		return nil
 	}
@@ -147,7 +147,7 @@ func handleDecideApplicant(q *page.Request, f *page.Form) error {
 	case err != nil:
 		q.RedirectFlash("/invite/box", page.Flash{Text: q.ErrorMessage(err), IsError: true})
 	case approve:
-		q.RememberOwnActions(page.MergeAction(box))
+		q.RememberApprovals(page.MergeAction(box))
 		q.RedirectFlash("/circle", page.Flash{Text: q.Translate("merge.answer.yes"), Details: []string{q.Translate("merge.answer.yes.text")}})
 	default:
 		q.RedirectFlash("/invite/box", page.Flash{Text: q.Translate("merge.answer.no")})

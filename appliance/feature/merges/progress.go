@@ -95,7 +95,7 @@ func (p *Pages) handleConsent(q *page.Request, f *page.Form) error {
 	if err := page.Run(q, SignMerge, MergeRequest{TargetCircle: ident.CircleID(f.Get("into")), Password: f.Get("password")}); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
-	q.RememberOwnActions(page.MergeAction(q.BoxID))
+	q.RememberApprovals(page.MergeAction(q.BoxID))
 	return q.RedirectWithMessage(mergeProgressPath, q.Translate("merge.agreed"))
 }
 

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"redhen/appliance/account/cookie"
 	"redhen/provision/ident"
@@ -29,6 +30,29 @@ func KeeperAction(box ident.BoxID, keeper ident.AccountID) OwnAction {
 // MergeAction identifies the consent to a merge of circles, by one of the joining boxes.
 func MergeAction(joiningBox ident.BoxID) OwnAction {
 	return OwnAction("merge " + joiningBox)
+}
+
+// RememberApprovals is like [Request.RememberOwnActions] for approvals whose effect comes later, or
+// never if somebody cancels it. The browser therefore also records the hour.
+func (request *Request) RememberApprovals(approvals ...OwnAction) {
+	var dated []OwnAction
+	for _, approval := range approvals {
+		dated = append(dated, approval.inHourOf(request.Now()))
+	}
+	request.RememberOwnActions(dated...)
+}
+
+// HasApproved reports whether the current user has given an approval in this browser at about the time
+// of its effect: always within one hour, and never beyond two. An older approval may belong to an
+// attempt that was cancelled.
+func (request *Request) HasApproved(approval OwnAction, effectAt time.Time) bool {
+	return slices.ContainsFunc([]time.Duration{-time.Hour, 0, time.Hour}, func(offset time.Duration) bool {
+		return request.IsOwnAction(approval.inHourOf(effectAt.Add(offset)))
+	})
+}
+
+func (a OwnAction) inHourOf(t time.Time) OwnAction {
+	return OwnAction(fmt.Sprint(a, " ", t.Truncate(time.Hour).Unix()))
 }
 
 // RememberOwnActions records in this browser that the current user has done the actions. Call it at

@@ -225,7 +225,7 @@ func (q *request) handleJoinDecision(f *page.Form) error {
 		q.RedirectFlash("/invite/box", page.Flash{Text: q.ErrorMessage(err), IsError: true})
 	default:
 		if f.Get("say") == "yes" {
-			q.RememberOwnActions(page.KeeperAction(box, waiting[i].Application.KeeperID))
+			q.RememberApprovals(page.KeeperAction(box, waiting[i].Application.KeeperID))
 		}
 		q.RedirectFlash(next, page.Flash{Text: q.Translate(key, "box", name)})
 	}

@@ -38,12 +38,12 @@ func (q *request) unseenKeepers(timeout time.Duration) []monitor.NewKeeper {
 	return list
 }
 
-// hasApproved reports whether the user has approved a new keeper in this browser.
+// hasApproved reports whether the user approved a new keeper in this browser shortly before.
 func (q *request) hasApproved(k monitor.NewKeeper) bool {
-	if q.IsOwnAction(page.KeeperAction(k.Box, k.Account)) {
+	if q.HasApproved(page.KeeperAction(k.Box, k.Account), k.Since) {
 		return true
 	}
-	return slices.ContainsFunc(k.MergedBoxes, func(box ident.BoxID) bool { return q.IsOwnAction(page.MergeAction(box)) })
+	return slices.ContainsFunc(k.MergedBoxes, func(box ident.BoxID) bool { return q.HasApproved(page.MergeAction(box), k.Since) })
 }
 
 // wasInvitedAtOwnBox reports whether a new keeper's box has joined through a box that the user keeps.

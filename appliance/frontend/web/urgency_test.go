@@ -70,6 +70,17 @@ func TestNewKeepers_OmittedOnlyInTheBrowserThatApproved(t *testing.T) {
 	ada.Get("/").WantText("@new-keeper.one|people=Clara Weiß at Hill Farm")
 }
 
+func TestNewKeepers_NotOmittedAfterAnEarlierApprovalThatHadNoEffect(t *testing.T) {
+	w, ada := newSingleBoxEnv(t)
+	w.node.Now = func() time.Time { return time.Now().Add(3 * time.Hour) }
+	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
+	// By the clock of the pages, this approval is three hours older than the admission.
+	application := pair.JoinApplication{BoxName: "Olive", KeeperID: w.accountID("ben")}
+	w.inviter.pending = []pair.PendingJoin{{Box: testBoxKey(2).BoxID(), Application: application}}
+	ada.PostForm("/invite/box/answer", "which", string(testBoxKey(2).BoxID()), "say", "yes", "password", testPassword).WantText("@answer.yes|box=Olive")
+	ada.Get("/").WantText("@new-keeper.one|people=Ben Carter at Oak Street")
+}
+
 func TestLogin_WarnsOnlyOfOtherPeoplesWrongPasswords(t *testing.T) {
 	for _, tc := range []struct {
 		name         string
