@@ -113,6 +113,10 @@ func TestFormerName_RedirectsPagesOnceTheNewNameWorks(t *testing.T) {
 	b.expect("GET", "https://mill-lane.old.test/", 307, "https://mill-lane.new.test:8443/")
 	b.expect("GET", "https://eggs.old.test/v1/a%2Fb", 307, "https://eggs.new.test:8443/v1/a%2Fb")
 	b.expect("GET", "https://old.test/login", 200, "", "Sec-Fetch-Site", "same-origin", "Sec-Fetch-Mode", "cors")
+	afterForm := []string{"Sec-Fetch-Site", "same-origin", "Sec-Fetch-Mode", "navigate", "Sec-Fetch-Dest", "document"}
+	if got := b.expect("GET", "https://old.test/me?m=1", 200, "", afterForm...).Get("Refresh"); got != "0; url=https://new.test:8443/me?m=1" {
+		t.Errorf("the page after a form has the Refresh header %q", got)
+	}
 	b.expect("GET", "https://old.test/status.php", 200, "")
 	b.expect("GET", "https://old.test/dav/file", 401, "")
 	b.expect("GET", "https://old.test/metrics", 401, "")

@@ -1,11 +1,14 @@
 package gateway
 
 import (
+	"fmt"
+	"html"
 	"net/http"
 	"net/netip"
 	"strings"
 
 	"redhen/appliance/account"
+	"redhen/appliance/i18n"
 	"redhen/appliance/public/domain"
 	"redhen/appliance/public/ingress"
 	"redhen/provision/ident"
@@ -27,8 +30,7 @@ func (g *Gateway) handleFormerNames(next http.Handler, isAppRequest func(*http.R
 		i := names.indexForRequest(r)
 		if i > 0 && canFollowRedirect(r) {
 			if origin := g.redirectOrigin(ingress.RequestHost(r), names[i], names[0], isAppRequest(r)); origin != "" {
-				w.Header().Set("Cache-Control", "no-store")
-				http.Redirect(w, r, origin+r.URL.RequestURI(), http.StatusTemporaryRedirect)
+				forwardTo(w, r, origin+r.URL.RequestURI())
 				return
 			}
 		}
@@ -39,6 +41,23 @@ func (g *Gateway) handleFormerNames(next http.Handler, isAppRequest func(*http.R
 		}
 		next.ServeHTTP(w, r)
 	})
+}
+
+// forwardTo sends the client to a URL at another origin. A navigation from an open page may follow a
+// form, whose content security policy forbids such a redirect. It gets a page that forwards the browser.
+func forwardTo(w http.ResponseWriter, r *http.Request, target string) {
+	header := w.Header()
+	header.Set("Cache-Control", "no-store")
+	if r.Header.Get("Sec-Fetch-Site") != "same-origin" || r.Header.Get("Sec-Fetch-Dest") != "document" {
+		http.Redirect(w, r, target, http.StatusTemporaryRedirect)
+		return
+	}
+	header.Set("Refresh", "0; url="+target)
+	header.Set("Content-Type", "text/html; charset=utf-8")
+	header.Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'")
+	header.Set("Referrer-Policy", "no-referrer")
+	label := i18n.ForRequest(r).Translate("onward.title")
+	fmt.Fprintf(w, `<!doctype html><a href="%s">%s</a>`, html.EscapeString(target), html.EscapeString(label))
 }
 
 // canFollowRedirect reports whether a request would still work at another origin. The forms,
