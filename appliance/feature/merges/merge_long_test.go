@@ -4,6 +4,10 @@ package merges_test
 
 import (
 	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -11,6 +15,9 @@ import (
 	"redhen/appliance/feature/merges/circlemerge"
 	"redhen/appliance/feature/merges/mergestest"
 	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/statedir"
+	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/storage/chunk"
 )
 
 // TestMerge_CircleOfThreeHouses merges a circle of three houses into another circle. Each keeper
@@ -128,5 +135,89 @@ func TestMerge_ReunitesSplitCircle(t *testing.T) {
 		if accounts, _ := oak.Circle().Accounts(); len(accounts) != 3 {
 			t.Errorf("%d people, want each once", len(accounts))
 		}
+	})
+}
+
+// TestMerge_KeepsALossUntilOneSideHasTheFile splits a circle that has lost two files. One of them is uploaded
+// again on the side that later moves. The reunited circle must have that one, and still name the other.
+func TestMerge_KeepsALossUntilOneSideHasTheFile(t *testing.T) {
+	appliancetest.WithWebEnv(t, testFeatures, func(t *testing.T, w *appliancetest.Env) {
+		oak := appliancetest.StartBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine())
+		mill := w.StartBox("mill", "Mill Lane", w.Net.AddMachine())
+		mill.Join(oak, "bert")
+		oak.AddAccount("zoe")
+		found, lost := appliancetest.RandomBytes(1, 100_000), appliancetest.RandomBytes(2, 100_000)
+		oak.MustWrite("zoe", "/found.jpg", found)
+		oak.MustWrite("zoe", "/lost.jpg", lost)
+		w.WaitForReplication(2, 3*time.Minute)
+		oak.Stop()
+		mill.Stop()
+		for _, b := range []*appliancetest.Box{oak, mill} {
+			removeChunk(t, b, found)
+			removeChunk(t, b, lost)
+			b.Start()
+		}
+		waitForLostFiles(w, oak, "found.jpg", "lost.jpg")
+
+		bert := mill.LoggedInBrowser("bert")
+		bert.PostWithPassword("/circle/part", "bert", "box", string(mill.ID()), "anyway", "yes")
+		bert.WaitForText("/box/out", "@left-circle.own")
+		bert.PostWithPassword("/box/out/own", "bert", "circle", "Ducks").WantText("@own-circle.done|circle=Ducks")
+		time.Sleep(30 * time.Second)
+		waitForLostFiles(w, mill, "found.jpg", "lost.jpg")
+		mill.MustWrite("zoe", "/found.jpg", found)
+		waitForLostFiles(w, mill, "lost.jpg")
+		waitForLostFiles(w, oak, "found.jpg", "lost.jpg")
+		mill.MustWrite("zoe", "/ducks.jpg", appliancetest.RandomBytes(3, 100_000))
+
+		mergestest.RequestMerge(w, mill, oak, oak.CreateTicket(), "yes")
+		mergestest.RestartIntoMergedCircle(w, mill, oak)
+		for _, b := range []*appliancetest.Box{oak, mill} {
+			b.WaitForFile("zoe", "/ducks.jpg", appliancetest.RandomBytes(3, 100_000), 5*time.Minute)
+			waitForLostFiles(w, b, "lost.jpg")
+			b.MustHaveFile("zoe", "/found.jpg", found)
+		}
+		w.WaitForReplication(2, 10*time.Minute)
+	})
+}
+
+// TestMerge_EstablishesTheLossOfAJoiningCircleAgain merges a circle with a lost file into another. Its other
+// files must reach the second house, although the loss record stays behind.
+func TestMerge_EstablishesTheLossOfAJoiningCircleAgain(t *testing.T) {
+	appliancetest.WithWebEnv(t, testFeatures, func(t *testing.T, w *appliancetest.Env) {
+		oak := appliancetest.StartBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine())
+		mill := appliancetest.StartBoxWithCircle(w, "mill", "Mill Lane", "Ducks", "bert", w.Net.AddMachine())
+		lost := appliancetest.RandomBytes(1, 100_000)
+		mill.MustWrite("bert", "/lost.jpg", lost)
+		mill.Stop()
+		removeChunk(t, mill, lost)
+		mill.Start()
+		waitForLostFiles(w, mill, "lost.jpg")
+
+		mergestest.RequestMerge(w, mill, oak, oak.CreateTicket(), "yes")
+		mergestest.RestartIntoMergedCircle(w, mill, oak)
+		waitForLostFiles(w, oak, "lost.jpg")
+		w.WaitForReplication(2, 10*time.Minute)
+	})
+}
+
+// removeChunk removes the chunk with the given data from a stopped box.
+func removeChunk(t *testing.T, b *appliancetest.Box, data []byte) {
+	name := chunk.Sum(data).String()
+	must(t, os.Remove(filepath.Join(b.StateDir, statedir.ChunksDir, name[:2], name)))
+}
+
+// waitForLostFiles waits until a box has a loss record, and names exactly the given files as lost.
+func waitForLostFiles(w *appliancetest.Env, b *appliancetest.Box, want ...string) {
+	w.WaitUntil(fmt.Sprint(b.Name, " names ", want, " as lost"), 10*time.Minute, func() bool {
+		time.Sleep(time.Second)
+		var paths []string
+		for _, space := range circlestate.Read(b.RaftNode(), circlestate.View.SpacesWithLostChunks) {
+			for _, file := range b.RaftNode().LostFiles(space) {
+				paths = append(paths, file.Path)
+			}
+		}
+		slices.Sort(paths)
+		return slices.Equal(paths, want)
 	})
 }
