@@ -470,7 +470,15 @@ func TestBackupDamage_RestoredBoxChecksItsBackupAndASecondBackupSuppliesTheOrigi
 
 		// The card about the losses goes away as soon as the other backup has supplied the photo.
 		home := anna.Get("/").WantText("@rebuild.review.targets")
+		isStored := func() bool { // reading the photo would fetch it
+			_, err := os.Stat(chunkFile(b, photo))
+			return err == nil
+		}
+		if isStored() {
+			e.t.Fatal("the damaged backup has supplied the photo")
+		}
 		testkit.Value(backupsOf(b).Add(e.t.Context(), backup.Target{Kind: backup.Directory, Path: other.Path}))
+		e.w.WaitUntil("the other backup supplies the photo", 5*time.Minute, isStored)
 		form := home.Click("@rebuild.review.fetch.button")
 		form.WantText("@fetch.repairs").WantHTML(`" selected>`) // the last backup before the restore
 		anna.PostForm("/backups/fetch", "item", form.Matches(`name="item" value="([^"]*/photo:)"`)[0])
