@@ -89,9 +89,28 @@ func (cs *contentStore) walkChunks(ctx context.Context, c *manifest.Content, vis
 	return ctx.Err()
 }
 
+// walkKnownChunks is like walkChunks, but skips the chunks whose hash list this box cannot read. It is
+// only for estimates, because such chunks may be stored and needed.
+func (cs *contentStore) walkKnownChunks(ctx context.Context, c *manifest.Content, visit func(chunk.Hash)) error {
+	for h, err := range manifest.Walk(ctx, *c, cs.getLocalChunk) {
+		if err == nil {
+			visit(h)
+		}
+	}
+	return ctx.Err()
+}
+
+// chunkWalker is walkChunks or walkKnownChunks.
+type chunkWalker func(context.Context, *manifest.Content, func(chunk.Hash)) error
+
 // walkStateChunks calls visit for each chunk that is referred to by the file catalog in state, the
 // database of a space's replica.
 func (cs *contentStore) walkStateChunks(ctx context.Context, state *kv.Store, visit func(chunk.Hash)) error {
+	return walkStateChunksWith(ctx, state, cs.walkChunks, visit)
+}
+
+// walkStateChunksWith is like [contentStore.walkStateChunks], and uses walk for the contents with hash lists.
+func walkStateChunksWith(ctx context.Context, state *kv.Store, walk chunkWalker, visit func(chunk.Hash)) error {
 	var indexed []manifest.Content // contents with index chunks; walked afterwards, to keep the read transaction short
 	err := state.View(func(rd kv.Reader) error {
 		for c := range (catalog.View{Reader: rd}).RetainedContents() {
@@ -112,7 +131,7 @@ func (cs *contentStore) walkStateChunks(ctx context.Context, state *kv.Store, vi
 		return err
 	}
 	for _, c := range indexed {
-		if err := cs.walkChunks(ctx, &c, visit); err != nil {
+		if err := walk(ctx, &c, visit); err != nil {
 			return err
 		}
 	}

@@ -1,6 +1,7 @@
 package raftnode_test
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -343,6 +344,27 @@ func TestLoss_EndsWhenTheFileIsPurged(t *testing.T) {
 		f.writeOp("a", catalog.Op{Kind: catalog.Purge, PurgeRefs: []catalog.TrashRef{f.trashAt("a")[0].Ref()}})
 		f.waitForRecord()
 		f.waitUntilComplete()
+	})
+}
+
+// Users must see an estimate before they can purge anything, and only a purge lets garbage collection go on.
+func TestLoss_LostHashListDoesNotPreventAPurgeEstimate(t *testing.T) {
+	testtier.LongOnly(t)
+	withLossFixture(t, "a", 1, func(f lossFixture) {
+		a, pieces := f.circle.Box("a"), manifest.MaxHashesInContent+1
+		mustPut(f.T, f.ctx, a, f.space, "film", make([]byte, pieces*chunk.MaxSize))
+		piece := chunk.Sum(make([]byte, chunk.MaxSize))
+		f.loseChunk(bytes.Repeat(piece[:], pieces))
+		for _, name := range []string{"kept", "film"} {
+			_, _, err := a.Remove(f.ctx, f.space, name)
+			f.must(err)
+		}
+		for _, item := range f.trashAt("a") {
+			contents, _, err := a.Node.Space(f.space).EstimatePurge(f.ctx, []catalog.NodeID{item.Entry.Node})
+			if err != nil || len(contents) != 1 {
+				f.Errorf("the estimate for %s has %d contents: %v", item.Entry.Name, len(contents), err)
+			}
+		}
 	})
 }
 

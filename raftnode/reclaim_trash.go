@@ -167,7 +167,7 @@ func (r *replica) dataReleasedByPurging(ctx context.Context, ref catalog.TrashRe
 		return nil
 	})
 	for i := 0; i < len(chunked) && err == nil; i++ {
-		err = r.core.contentStore.walkChunks(ctx, &chunked[i], func(h chunk.Hash) { t.Chunks = append(t.Chunks, h) })
+		err = r.core.contentStore.walkKnownChunks(ctx, &chunked[i], func(h chunk.Hash) { t.Chunks = append(t.Chunks, h) })
 	}
 	return t, err
 }

@@ -60,7 +60,8 @@ func (r *replica) estimatePurge(ctx context.Context, nodes []catalog.NodeID) (li
 		}
 		estimator.AddCandidate(data)
 	}
-	if err := r.visitCatalogChunks(ctx, estimator.RecordReference); err != nil {
+	// A lost hash list must not fail the estimate, which users have to confirm before any purge.
+	if err := walkStateChunksWith(ctx, r.StateStore, r.core.contentStore.walkKnownChunks, estimator.RecordReference); err != nil {
 		return nil, err
 	}
 	_, freed := estimator.SelectCandidates(0, r.core.cfg.ChunkStore.SizeOf)
