@@ -97,7 +97,8 @@ func (l *OwnLibrary) hasIntactOriginal(ctx context.Context, file space.Info) (bo
 }
 
 // Keep copies files of [OnlyCopies.Own] into the library, and lets the album's files follow those
-// originals. It can be repeated after an error.
+// originals. It can be repeated after an error. Lost files cause a [space.LostFilesError] once all others
+// are copied.
 func (l *OwnLibrary) Keep(ctx context.Context, album *space.FS, files []space.Info) error {
 	if len(files) == 0 {
 		return nil
@@ -107,15 +108,16 @@ func (l *OwnLibrary) Keep(ctx context.Context, album *space.FS, files []space.In
 		return err
 	}
 	props := append(slices.Clip(copiedPropsWithPlace), photometa.VisibilityProp) // a hidden photo stays hidden
+	var lost space.LostFiles
 	_, errs := space.WriteConcurrently(files, func(file space.Info) (space.WriteResult, error) {
 		saved, err := l.own.AddFromSpace(ctx, album, file.Path, space.Join(dir, file.Name), props...)
 		if err != nil {
-			return saved, err
+			return saved, lost.Skip(file.Name, err)
 		}
 		if l.photos != nil {
 			l.photos.CopyThumbnail(ctx, album, file.Path, l.own, saved.Info.Path)
 		}
 		return saved, l.link(ctx, album, file, saved.Info.Path)
 	})
-	return cmp.Or(errs...)
+	return cmp.Or(cmp.Or(errs...), lost.Err())
 }

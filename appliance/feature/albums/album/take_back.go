@@ -2,6 +2,7 @@ package album
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"redhen/appliance/files/audience"
@@ -112,25 +113,35 @@ func (l *OwnLibrary) OnlyCopiesAmong(ctx context.Context, photos AddedPhotos) ([
 	return only.Own, err
 }
 
-// TakeBack is like [Albums.WithdrawPhotos], but first saves the only copies to the library. It returns
-// how many those were.
-func (l *OwnLibrary) TakeBack(ctx context.Context, id ident.ShardID, isChosen func(space.Info) bool) (savedCount int, _ error) {
+// TakeBackResult says what [OwnLibrary.TakeBack] has done with the only copies.
+type TakeBackResult struct {
+	SavedCount int
+	// LostNames lists those that were withdrawn without being saved, because their content is lost.
+	LostNames []string
+}
+
+// TakeBack is like [Albums.WithdrawPhotos], but first saves the only copies to the library.
+func (l *OwnLibrary) TakeBack(ctx context.Context, id ident.ShardID, isChosen func(space.Info) bool) (result TakeBackResult, _ error) {
 	photos := l.albums.readAddedPhotos(ctx, l.own.Account(), id)
 	if photos.Err != nil {
-		return 0, photos.Err
+		return result, photos.Err
 	}
 	photos.Files = slices.DeleteFunc(photos.Files, func(file space.Info) bool { return !isChosen(file) })
 	only, err := l.OnlyCopiesAmong(ctx, photos)
 	if err != nil {
-		return 0, err
+		return result, err
 	}
 	// mutant: take the only copy of a photo out of an album without saving it
-	if err := l.Keep(ctx, photos.view, only); err != nil {
-		return 0, err
+	err = l.Keep(ctx, photos.view, only)
+	if lost, ok := errors.AsType[*space.LostFilesError](err); ok {
+		result.LostNames = lost.Paths
+	} else if err != nil {
+		return result, err
 	}
+	result.SavedCount = len(only) - len(result.LostNames)
 	examined := map[catalog.NodeID]bool{}
 	for _, file := range photos.Files {
 		examined[file.NodeID] = true
 	}
-	return len(only), l.albums.WithdrawPhotos(ctx, l.own.Account(), id, func(file space.Info) bool { return examined[file.NodeID] })
+	return result, l.albums.WithdrawPhotos(ctx, l.own.Account(), id, func(file space.Info) bool { return examined[file.NodeID] })
 }

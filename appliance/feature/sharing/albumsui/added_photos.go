@@ -119,13 +119,18 @@ func (pr *pageRequest) handleWithdraw(f *page.Form) error {
 	if err != nil {
 		return err
 	}
-	savedCount, err := library.TakeBack(pr.R.Context(), id, func(file space.Info) bool {
+	result, err := library.TakeBack(pr.R.Context(), id, func(file space.Info) bool {
 		return f.Get("all") != "" || f.Get("pick") == file.NodeID.String()
 	})
 	if err != nil {
 		return err
 	}
-	return pr.RedirectWithMessage(activity.AddedPhotosURL, pr.Translate(stringIf(savedCount > 0, "your-photos.saved", "your-photos.removed")))
+	if len(result.LostNames) > 0 {
+		text := pr.Translate("your-photos.lost", "names", space.JoinNames(result.LostNames))
+		pr.RedirectFlash(activity.AddedPhotosURL, page.Flash{IsError: true, Text: text})
+		return nil
+	}
+	return pr.RedirectWithMessage(activity.AddedPhotosURL, pr.Translate(stringIf(result.SavedCount > 0, "your-photos.saved", "your-photos.removed")))
 }
 
 // hasAddedPhotos reports whether the user may have photos to take back from albums. It can
