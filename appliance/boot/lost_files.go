@@ -23,6 +23,7 @@ func lostFiles(ctx context.Context, c *core.Core) map[ident.ShardID][]facts.Lost
 		grants, err := c.Spaces.Audience().LoadSpace(ctx, id)
 		for _, f := range found {
 			lost := facts.LostFile{Path: f.Path, Node: f.Entry.Node, Author: f.Entry.Author}
+			lost.IsWithheld = space.Info{Size: f.Entry.Size, Props: f.Entry.DeadProps}.IsWithheld()
 			if err == nil { // otherwise the author learns only the number of the files
 				lost.PathForAuthor = pathForAuthor(c, grants, f)
 			}

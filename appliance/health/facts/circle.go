@@ -142,4 +142,6 @@ type LostFile struct {
 	// PathForAuthor is the path under which Author knows the file. It is empty if Author can no longer
 	// open the file.
 	PathForAuthor string
+	// IsWithheld means that an album shows the file only to Author.
+	IsWithheld bool
 }

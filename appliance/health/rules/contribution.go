@@ -87,7 +87,11 @@ func (fi *factIndex) buildContributions(sp status.Space, sf facts.Space) contrib
 	owner := fi.facts.Circle.Logins[sf.OwnerID]
 	all[owner] = status.Contribution{UnreplicatedWrites: sp.UnreplicatedWrites, Backlogs: sp.Backlogs}
 	for _, file := range fi.facts.LostFiles[sf.ID] {
-		all.update(owner, func(c *status.Contribution) { addLostFile(c, file.Path) })
+		pathForOwner := file.Path
+		if file.IsWithheld && file.Author != sf.OwnerID {
+			pathForOwner = ""
+		}
+		all.update(owner, func(c *status.Contribution) { addLostFile(c, pathForOwner) })
 		if file.Author != sf.OwnerID {
 			all.update(fi.facts.Circle.Logins[file.Author], func(c *status.Contribution) { addLostFile(c, file.PathForAuthor) })
 		}
