@@ -1,8 +1,10 @@
 package appliancetest_test
 
 import (
+	"bytes"
 	"fmt"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -16,8 +18,10 @@ import (
 	"redhen/appliance/feature/websites/draft"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page/pagetest"
+	"redhen/appliance/media/photometa"
 	"redhen/provision/statedir"
 	"redhen/provision/testtier/testkit"
+	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/storage/chunk"
 )
 
@@ -88,6 +92,48 @@ func TestRewind_KeepsFilesWhoseEarlierContentIsLost(t *testing.T) {
 	})
 }
 
+func TestRewind_KeepsWhatHasTakenTheNameOfLostContent(t *testing.T) {
+	withLossEnv(t, func(t *testing.T, e lossEnv) {
+		write := func(p string, content []byte) {
+			testkit.Value(e.files().EnsureFolder(t.Context(), path.Dir(p)))
+			e.box.MustWrite("ada", p, content)
+		}
+		for _, p := range []string{"/deleted/sub/a", "/renamed/b", "/set-aside/c", "/case"} {
+			write(p, e.lost)
+		}
+		write("/intact/d", []byte("old"))
+		write("/moved", []byte("old"))
+		to := timeBetweenWrites()
+		for _, p := range []string{"/deleted", "/set-aside", "/case", "/intact"} {
+			testkit.Value(e.files().Remove(t.Context(), p, space.WriteOptions{}))
+		}
+		testkit.Value(e.files().Move(t.Context(), "/renamed", "/renamed.old", space.MoveOptions{}))
+		time.Sleep(time.Hour) // otherwise a new file could count as a save of the deleted one
+		for _, p := range []string{"/deleted/sub/a", "/renamed/b", "/set-aside/c", "/CASE", "/intact/d"} {
+			write(p, e.intact)
+		}
+		testkit.Value(e.files().Move(t.Context(), "/moved", "/set-aside/moved", space.MoveOptions{}))
+		e.loseContent()
+
+		for _, round := range []string{"first", "second"} {
+			result := e.box.LoggedInBrowser("ada").Get("/rewind/ada?zone=UTC&to=" + to[:len(to)-1]).Submit("@rewind.title")
+			var kept []string
+			testkit.Must(t, e.files().WalkFiles(t.Context(), "/", func(file space.Info) {
+				if file.Size == int64(len(e.intact)) {
+					kept = append(kept, file.Path)
+				}
+			}))
+			if len(kept) != 4 {
+				t.Fatalf("after the %s rewind, the files with the intact content are %q", round, kept)
+			}
+			result.WantText("@rewind.damaged|count=4")
+			time.Sleep(time.Minute)
+		}
+		e.box.MustHaveFile("ada", "/intact/d", []byte("old"))
+		e.box.MustHaveFile("ada", "/moved", []byte("old"))
+	})
+}
+
 func TestBucketRollback_KeepsObjectsWhoseEarlierContentIsLost(t *testing.T) {
 	withLossEnv(t, func(t *testing.T, e lossEnv) {
 		ada := appliancetest.MustAccountID(t, e.box, "ada")
@@ -148,5 +194,52 @@ func TestAlbum_AddsTheRestOfAFolderWithALostPhoto(t *testing.T) {
 			t.Errorf("the album has %d photos, want %d", got, intactCount)
 		}
 		result.WantText("1 damaged file was left out: /trip/0.jpg.", "@problem.left-out.lost")
+	})
+}
+
+// albumWithRobinsPhotos returns an album of Ada's, and Robin's view of it. The album has the only copies
+// of Robin's photos lost.jpg and intact.jpg.
+func (e lossEnv) albumWithRobinsPhotos() (album.Album, *space.FS) {
+	ctx, albums := e.T.Context(), albumsOf(e.box)
+	robin := appliancetest.MustAccountID(e.T, e.box, "robin")
+	created := testkit.Value(albums.CreateAlbum(ctx, e.files().Account(), album.CreateOptions{Title: "Trip"}))
+	e.setRobinsPermission(created, circlestate.PermissionAdd)
+	view := testkit.Value(albums.UserFS(robin, created.SpaceName))
+	testkit.Value(view.Put(ctx, "/lost.jpg", bytes.NewReader(e.lost), space.PutOptions{}))
+	testkit.Value(view.Put(ctx, "/intact.jpg", bytes.NewReader(appliancetest.PhonePhoto(2)), space.PutOptions{}))
+	return created, view
+}
+
+func (e lossEnv) setRobinsPermission(a album.Album, permission circlestate.Permission) {
+	robin := circlestate.SpaceMember{Account: appliancetest.MustAccountID(e.T, e.box, "robin"), Permission: permission}
+	testkit.Must(e.T, albumsOf(e.box).SetMemberPermission(e.T.Context(), e.files().Account(), a.SpaceName, robin))
+}
+
+func TestAlbum_LostPhotoDoesNotPreventTakingPhotosBack(t *testing.T) {
+	withLossEnv(t, func(t *testing.T, e lossEnv) {
+		trip, _ := e.albumWithRobinsPhotos()
+		e.setRobinsPermission(trip, circlestate.PermissionView)
+		e.loseContent()
+
+		result := e.box.LoggedInBrowser("robin").Get("/albums/yours").Submit("@your-photos.remove.all|n=2")
+		files := appliancetest.RewindFiles{T: t, FS: testkit.Value(albumsOf(e.box).UserFS(e.files().Account(), trip.SpaceName))}
+		if left := files.Sizes(); len(left) > 0 {
+			t.Fatalf("the album still has %v", left)
+		}
+		e.box.MustHaveFile("robin", "/Album uploads/intact.jpg", appliancetest.PhonePhoto(2))
+		result.WantText("@your-photos.lost|names=lost.jpg")
+	})
+}
+
+func TestAlbum_OwnerDoesNotLearnTheNameOfALostHiddenPhoto(t *testing.T) {
+	withLossEnv(t, func(t *testing.T, e lossEnv) {
+		trip, view := e.albumWithRobinsPhotos()
+		testkit.Value(view.Put(t.Context(), "/secret.jpg", bytes.NewReader(e.lost), space.PutOptions{}))
+		whole := space.New(e.box.Core().Spaces.FullAccessConfig(circlestate.Space{ID: trip.ID}, view.Account()))
+		hidden := map[string][]byte{photometa.VisibilityProp: photometa.Hidden.Value()}
+		testkit.Value(whole.SetProps(t.Context(), "/secret.jpg", hidden, space.WriteOptions{}))
+		e.loseContent()
+
+		e.box.LoggedInBrowser("ada").WaitForText("/", "lost.jpg").WantNo("secret.jpg")
 	})
 }

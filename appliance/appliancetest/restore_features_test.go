@@ -6,6 +6,7 @@ import (
 	"archive/zip"
 	"fmt"
 	"io/fs"
+	"maps"
 	"net/http"
 	"os"
 	"slices"
@@ -144,7 +145,7 @@ func TestPausedRestore_SyncAppTakesNoFileForDeletedOrEmpty(t *testing.T) {
 	})
 }
 
-func TestPausedRestore_RewindBringsBackFilesThatAreNotFetched(t *testing.T) {
+func TestPausedRestore_RewindKeepsNewerContentUntilTheBackupIsBack(t *testing.T) {
 	withPausedRestore(t, func(t *testing.T, r pausedRestore) {
 		files := appliancetest.RewindFiles{T: t, FS: testkit.Value(r.box.OpenUserSpace(t.Context(), "robin"))}
 		before := files.Sizes()
@@ -154,10 +155,17 @@ func TestPausedRestore_RewindBringsBackFilesThatAreNotFetched(t *testing.T) {
 		time.Sleep(6 * time.Minute) // the box checks which files it still needs
 		robin := r.box.LoggedInBrowser("robin")
 		robin.Get("/rewind/robin").Click("@rewind.burst|count=3").Submit("@rewind.title")
-		robin.WaitForText("/rewinding/robin", "@rewind.done")
-		files.WantSizes("after the rewind", before)
+		robin.WaitForText("/rewinding/robin", "@rewind.done").WantText("@rewind.damaged.one")
+		paused := maps.Clone(before)
+		paused["/a"] = int64(len("scrambled!")) // the backup may never return
+		files.WantSizes("after the rewind", paused)
 		r.waitForPause(r.box)
+
 		r.plugIn()
+		time.Sleep(2 * time.Minute) // the box notices the backup
+		robin.Get("/rewinding/robin").Click("@rewind.rest").Submit("@rewind.title")
+		robin.WaitForText("/rewinding/robin", "@rewind.done").WantNo("@rewind.damaged.one")
+		files.WantSizes("after the second rewind", before)
 		r.wantAllFiles()
 	})
 }

@@ -9,7 +9,8 @@ import (
 )
 
 // A plan knows only the catalog, which also lists versions whose content is missing. If such a version
-// replaced an intact file, the intact content would expire.
+// replaced an intact file, the intact content would expire. A version that waits for an offline box or
+// an absent backup counts as missing too, because neither may return.
 
 // errContentMissing means that a file keeps its content, because its earlier content cannot be read.
 var errContentMissing = errors.New("the earlier content is missing")
@@ -20,7 +21,7 @@ func (sp Space) files() *space.FS {
 }
 
 // applyStep writes a step and reports whether it took effect. It returns errContentMissing instead of
-// making a version current that cannot be read, unless that version only waits for a backup.
+// making a version current that cannot be read.
 func (sp Space) applyStep(ctx context.Context, s *catalog.RewindStep) (isApplied bool, _ error) {
 	changesContent := s.Kind == catalog.Restore && s.RestoreVersion != s.BaseVersion
 	if !changesContent || sp.store.HasAllContents(ctx) {
@@ -34,7 +35,6 @@ func (sp Space) applyStep(ctx context.Context, s *catalog.RewindStep) (isApplied
 	}
 	err := sp.files().CheckVersionReadable(ctx, sp.pathOf(ctx, s), s.RestoreVersion)
 	switch {
-	case errors.Is(err, space.ErrContentInBackup): // the content follows when the backup is back
 	case errors.Is(err, space.ErrContentUnavailable):
 		return false, errContentMissing
 	case errors.Is(err, space.ErrNotFound): // the file has changed since the plan was made
@@ -50,41 +50,87 @@ func (sp Space) write(ctx context.Context, op catalog.Op) (isApplied bool, _ err
 	return !out.Status.IsRejected(), space.MapStoreError(err)
 }
 
-// keepReplacedFiles handles the files that were deleted and then created again. If the earlier file has
-// taken the name back but cannot be read, the newer file returns from the trash as a conflict copy, and
-// is added to kept.
+// keepReplacedFiles handles the files and folders that were deleted or moved away, and then created again.
+// If the earlier item has taken the name back but cannot be read completely, the newer one returns from the
+// trash as a conflict copy, and is added to kept. Repeating the rewind keeps that copy in the same way.
 func (sp Space) keepReplacedFiles(ctx context.Context, steps []*catalog.RewindStep, kept *catalog.RewindGroup) error {
 	if sp.store.HasAllContents(ctx) {
 		return nil
 	}
-	type place struct {
-		dir  catalog.NodeID
-		name string
-	}
-	removals := map[place]*catalog.RewindStep{}
-	for _, s := range steps {
-		if s.Kind == catalog.Remove {
-			removals[place{s.Dir, s.Name}] = s
-		}
-	}
-	for _, s := range steps {
-		removal := removals[place{s.ToDir, s.ToName}]
-		if removal == nil {
-			continue
-		}
-		err := sp.files().CheckReadable(ctx, sp.pathOf(ctx, s))
-		if err == nil || errors.Is(err, space.ErrNotFound) {
-			continue
-		}
-		if !errors.Is(err, space.ErrContentUnavailable) {
+	for _, s := range firstStepsOfRemovedNodes(steps) {
+		isMissing, err := sp.lacksContentAt(ctx, s.Dir, catalog.NameBeforeConflict(s.Name))
+		if err != nil {
 			return err
 		}
-		isApplied, err := sp.write(ctx, catalog.Op{Kind: catalog.Restore, Node: removal.Node, IsRewind: true})
+		if !isMissing {
+			continue
+		}
+		undelete := catalog.RewindStep{Kind: catalog.Restore, Node: s.Node, ToDir: s.Dir, ToName: s.Name}
+		isApplied, err := sp.write(ctx, undelete.Op())
 		if err != nil {
 			return err
 		}
 		if isApplied {
-			kept.Add(1, func() string { return sp.pathOf(ctx, removal) })
+			kept.Add(1, func() string { return sp.pathOf(ctx, s) })
+		}
+	}
+	return nil
+}
+
+// firstStepsOfRemovedNodes returns the first step of each node that the steps remove. That step has the
+// node's place before the rewind, whereas the removal may have a temporary name.
+func firstStepsOfRemovedNodes(steps []*catalog.RewindStep) (first []*catalog.RewindStep) {
+	isRemoved := map[catalog.NodeID]bool{}
+	for _, s := range steps {
+		if s.Kind == catalog.Remove {
+			isRemoved[s.Node] = true
+		}
+	}
+	for _, s := range steps {
+		if isRemoved[s.Node] {
+			first = append(first, s)
+			delete(isRemoved, s.Node)
+		}
+	}
+	return first
+}
+
+// lacksContentAt reports whether a name in a directory belongs to a file that cannot be read, or to a
+// folder with such a file. It ignores the case of the name.
+func (sp Space) lacksContentAt(ctx context.Context, dir catalog.NodeID, name string) (bool, error) {
+	err := sp.checkReadableAt(ctx, dir, name)
+	switch {
+	case errors.Is(err, space.ErrContentUnavailable):
+		return true, nil
+	case errors.Is(err, space.ErrNotFound):
+		return false, nil
+	}
+	return false, err
+}
+
+func (sp Space) checkReadableAt(ctx context.Context, dir catalog.NodeID, name string) error {
+	files, dirPath := sp.files(), "/"
+	if dir != catalog.RootNodeID {
+		info, err := files.Locate(ctx, dir[:])
+		if err != nil {
+			return err
+		}
+		dirPath = info.Path
+	}
+	entry, err := sp.store.LookupName(ctx, dirPath[1:], name)
+	if entry == nil {
+		return space.MapStoreError(err)
+	}
+	p := space.Join(dirPath, entry.Name)
+	if !entry.IsDir {
+		return files.CheckReadable(ctx, p)
+	}
+	for file, err := range files.Find(ctx, p, catalog.FileQuery{}) {
+		if err == nil {
+			err = files.CheckReadable(ctx, file.Path)
+		}
+		if err != nil && !errors.Is(err, space.ErrNotFound) {
+			return err
 		}
 	}
 	return nil

@@ -155,8 +155,8 @@ type Result struct {
 	// Preview is the plan that was applied. Skipped also lists the items whose writes were rejected,
 	// which the other groups still count.
 	Preview
-	// Damaged lists the files that keep their newer content, because the earlier content is lost or
-	// cannot be reached. The groups of Preview still count them.
+	// Damaged lists the files and folders that keep their newer content, because earlier content is
+	// lost or cannot be reached. The groups of Preview still count them.
 	Damaged catalog.RewindGroup `json:"damaged,omitzero"`
 	// Undo is the rewind that undoes this one.
 	Undo Request `json:"undo,omitzero"`
@@ -268,7 +268,7 @@ func (sp Space) Rewind(ctx context.Context, r Request, progress func(done, total
 	}
 	res.ChangeCount = max(total-res.Skipped.Count-res.Damaged.Count, 0)
 	res.Undo.PreviewedAt = sp.service.endMillisecond()
-	if err == nil {
+	if err == nil && res.Damaged.Count == 0 {
 		sp.dismissIfUndone(ctx, res)
 	}
 	return res, err

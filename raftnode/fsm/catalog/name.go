@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -31,6 +32,18 @@ func conflictCopyName(name, houseName string, at int64, attempt int) string {
 
 // conflictCopyMarker starts the suffix that marks a file name as a conflict copy.
 const conflictCopyMarker = " (kept"
+
+// conflictCopyPattern matches the results of conflictCopyName.
+var conflictCopyPattern = regexp.MustCompile(`^(.+) \(kept(?: at .+)?, \d{1,2} [A-Z][a-z]{2}(?:, \d+)?\)(\.[^. ]*)?$`)
+
+// NameBeforeConflict returns the name of the file that a conflict copy belongs to. Other names stay as
+// they are.
+func NameBeforeConflict(name string) string {
+	if !strings.Contains(name, conflictCopyMarker) { // much faster than the pattern, in a folder with many files
+		return name
+	}
+	return conflictCopyPattern.ReplaceAllString(name, "$1$2")
+}
 
 // sanitizeNameRune is a mapping for strings.Map that replaces or drops the characters that a name
 // may not contain.

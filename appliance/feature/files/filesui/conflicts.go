@@ -2,25 +2,12 @@ package filesui
 
 import (
 	"maps"
-	"regexp"
 	"slices"
-	"strings"
 
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/photometa"
+	"redhen/raftnode/fsm/catalog"
 )
-
-// conflictCopyPattern matches the name that package catalog gives to a conflict copy, such as "list
-// (kept at Oak Street, 12 Nov).txt". Its groups are the stem and the extension of the original name.
-var conflictCopyPattern = regexp.MustCompile(`^(.+) \(kept(?: at .+)?, \d{1,2} [A-Z][a-z]{2}(?:, \d+)?\)(\.[^. ]*)?$`)
-
-// originalName returns the name of the file that a conflict copy belongs to. Other names stay as they are.
-func originalName(name string) string {
-	if !strings.Contains(name, " (kept") { // much faster than the pattern, in a folder with many files
-		return name
-	}
-	return conflictCopyPattern.ReplaceAllString(name, "$1$2")
-}
 
 // conflicts holds the files of a folder that were changed in two places at once. Each original name
 // maps to at least two files. A user resolves a conflict by deleting or renaming all but one of them.
@@ -31,7 +18,7 @@ type conflicts map[string][]space.Info
 func findConflicts(entries []*space.Info) conflicts {
 	found := conflicts{}
 	for _, entry := range entries {
-		if name := originalName(entry.Name); name != entry.Name && canConflict(*entry) {
+		if name := catalog.NameBeforeConflict(entry.Name); name != entry.Name && canConflict(*entry) {
 			found[name] = append(found[name], *entry)
 		}
 	}
@@ -52,7 +39,7 @@ func canConflict(entry space.Info) bool { return !entry.IsDir && !photometa.IsPh
 
 // includes reports whether an entry of the folder is part of a conflict.
 func (c conflicts) includes(entry space.Info) bool {
-	return len(c[originalName(entry.Name)]) > 0 && canConflict(entry)
+	return len(c[catalog.NameBeforeConflict(entry.Name)]) > 0 && canConflict(entry)
 }
 
 // listOtherVersions returns rows for the files that are in conflict with file. It returns none if the
@@ -64,7 +51,7 @@ func (p pathRequest) listOtherVersions(file space.Info) (rows []entryRow) {
 	folder := p
 	folder.path, _ = space.Split(file.Path)
 	listed, _ := p.listingCache.get(folder, sortByName)
-	for _, other := range listed.conflicts[originalName(file.Name)] {
+	for _, other := range listed.conflicts[catalog.NameBeforeConflict(file.Name)] {
 		if other.Name != file.Name {
 			rows = append(rows, p.newEntryRow(other, false))
 		}

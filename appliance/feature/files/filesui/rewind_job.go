@@ -153,7 +153,8 @@ func (q rewindPage) buildJobBody(state page.JobState[rewindProgress]) rewindJobB
 	for _, w := range withdrawals {
 		body.Exceptions = append(body.Exceptions, w.Lines...)
 	}
-	if state.Err != nil || p.Result.Skipped.Count > 0 || len(withdrawals) > 0 {
+	leftOutCount := p.Result.Skipped.Count + p.Result.Damaged.Count
+	if state.Err != nil || leftOutCount > 0 || len(withdrawals) > 0 {
 		body.ContinueURL = previewURL(body.URL, r)
 	}
 	if undo := p.Undo; !undo.To.IsZero() && !p.isUndo {

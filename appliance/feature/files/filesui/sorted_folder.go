@@ -10,6 +10,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/provision/sortedslice"
 	"redhen/provision/text/collation"
+	"redhen/raftnode/fsm/catalog"
 )
 
 // sortedFolder holds all entries of a folder. Nothing in it may be modified.
@@ -65,7 +66,9 @@ func newSortedFolder(list []*space.Info, order []int, cursor space.Cursor) sorte
 	return f
 }
 
-func isConflictCopy(entry *space.Info) bool { return originalName(entry.Name) != entry.Name }
+func isConflictCopy(entry *space.Info) bool {
+	return catalog.NameBeforeConflict(entry.Name) != entry.Name
+}
 
 func (f sortedFolder) withChanges(changes space.DirChanges, by sortOrder, fillSizes func([]space.Info)) sortedFolder {
 	var removed []*space.Info
