@@ -426,7 +426,7 @@ func TestRestore_PagesRestoreEncryptedCircleFromUSBDisk(t *testing.T) {
 		b.Start()
 		b.WaitOpen()
 		hanna := b.LoggedInBrowser("hanna")
-		hanna.Get("/").WantText("@rebuild.review", "@rebuild.review.keeper")
+		hanna.Get("/").WantText("@rebuild.review", "Others can also see again what you hid", "@rebuild.review.keeper")
 		hanna.PostForm("/me/restored").WantNo("@rebuild.review")
 		b.LoggedInBrowser("anna").Get("/").WantText("@rebuild.review")
 		if targets := backupsOf(b).Targets(); len(targets) != 1 || targets[0].Kind != backup.Disk || targets[0].Box != b.ID() {
