@@ -374,6 +374,9 @@ func (l *loader) extend(service, services *node, depth int) *node {
 	if !l.spend(&l.valuesLeft, len(service.items), service.Position) {
 		return service
 	}
+	if service.tag == "!reset" { // any value may follow the tag, and Docker's manual writes null
+		service = service.withItems(kindMapping)
+	}
 	service = l.normalize(service)
 	extends := service.field("extends")
 	if extends == nil {

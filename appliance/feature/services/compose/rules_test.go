@@ -193,6 +193,18 @@ func TestLoad_SplitsACommandAsDockerDoes(t *testing.T) {
 	wantList(t, plan.Program.Args, "grep", "a.b\n", "a b", "\t", "$(cat a b)", "#c", "“d", "e”")
 }
 
+func TestPlan_ResetRemovesAServiceWhateverItsValue(t *testing.T) {
+	for _, value := range []string{"null", "", "[]", "{}"} {
+		plan := mustPlan(t, folderOf{
+			"compose.yaml":          "services: {app: {image: app, ports: [80]}, db: {image: db}}",
+			"compose.override.yaml": "services:\n  db: !reset " + value,
+		}, Options{}, Choices{})
+		if got := plan.Program.Containers(); len(got) != 1 {
+			t.Errorf("after !reset %s, the containers are %+v, want only app", value, got)
+		}
+	}
+}
+
 func TestPlan_FormerRulesApplyOverridesBeforeIncludes(t *testing.T) {
 	installed := &circlestate.Program{Image: testDigest, Port: 80}
 	for _, c := range []struct{ override, want, notes string }{
