@@ -45,6 +45,7 @@ func TestDownload_ButtonsSendARotatedPhotoUpright(t *testing.T) {
 	w.writeFile("/a.jpg", []byte(original))
 	w.writeFile("/b.jpg", testJPEG(2, "2024-07-13"))
 	viewer := b.PostForm("/photo/ada/a.jpg", "what", "rotate", "turns", "1")
+	viewer.WantNo("@photo.download")
 	button := func(p pagetest.Response, pattern string) string { return html.UnescapeString(p.Matches(pattern)[0]) }
 	const fileButton = `href="(/get/ada/a.jpg\?save[^"]*)"`
 	upright := b.Fetch(button(viewer, fileButton))
