@@ -14,6 +14,7 @@ import (
 	"redhen/appliance/frontend/api"
 	"redhen/board/container"
 	"redhen/cmd/redhen/install"
+	"redhen/images/update/selfupdate"
 )
 
 func (a *app) installCommand() *cobra.Command {
@@ -63,6 +64,7 @@ func (a *app) installCommand() *cobra.Command {
 	cmd.Flags().IntVar(&c.P2PPort, "p2p", 0, "TCP and UDP port for the other boxes (default 4717)")
 	cmd.Flags().BoolVar(&hosting, "hosting", false, "let the box host programs, for which it runs as root; also works with the Debian package")
 	cmd.Flags().BoolVar(&noHosting, "no-hosting", false, "turn hosting off, and return the box's files to the user redhen")
+	cmd.Flags().BoolVar(&c.AllowsUnsaved, "yes", false, "turn hosting off even if a program could not save its last changes")
 	cmd.Flags().BoolVar(&relay, "relay", false, "install a relay (see redhen relay) instead of a box")
 	cmd.Flags().BoolVar(&cloud.enabled, "cloud-init", false, "change nothing here, and print a cloud-init file that installs the relay on a new server")
 	cmd.Flags().StringVar(&cloud.programURL, "program", "", "URL from which the new server downloads redhen, for --cloud-init")
@@ -116,6 +118,16 @@ func explainInstallError(err error) error {
 		return newError("packaged", "redhen was installed as a Debian package. Nothing was changed. Use apt to install or remove it.")
 	case errors.Is(err, install.ErrNotPackagedProgram):
 		return newError("packaged", "Run this command with /usr/bin/redhen, because redhen was installed as a Debian package. Nothing was changed. If that program lacks the flag, upgrade the package.")
+	case errors.Is(err, install.ErrEarlierInstall):
+		return newError("packaged", "The box still runs the program of an earlier redhen install, and not that of the package. "+
+			"Nothing was changed. Delete %s and %s, run sudo systemctl reenable redhen, and try again.",
+			install.SystemdUnitPath, install.BinaryPath)
+	case errors.Is(err, selfupdate.ErrWouldDowngrade):
+		return newError("cannot-host", "Hosting is still off, because the box would go back to an older release. "+
+			"Install the package or program of the release that the box runs, or a newer one, and try again.")
+	case errors.Is(err, install.ErrUnsavedPrograms):
+		return newError("unsaved", "Hosting is still on, because a program may have changes that are only on this box. "+
+			"Try again when redhen service list shows that it is saved. To leave the changes on this box, add --yes.")
 	case errors.Is(err, install.ErrNoContainerRuntime):
 		return newError("cannot-host", "Install the programs that run containers first: sudo apt install crun catatonit. Nothing was changed.")
 	case errors.Is(err, install.ErrInContainer):

@@ -113,6 +113,10 @@ const (
 	// This suffix follows the segment number in the name of a file in [RaftLogDir].
 	SuffixLogSegment = ".seg"
 
+	// This suffix follows a service's ID in [ServicesDir]. The file exists until the box has saved the
+	// program's last changes and released its lease.
+	SuffixServiceRun = ".run"
+
 	// These suffixes follow a shard ID and a replica ID in the name of a file in [ShardsDir].
 	// [SuffixDB] also follows a shard ID in [JournalsDir].
 	SuffixDB     = ".db"

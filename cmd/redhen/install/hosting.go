@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"redhen/images/update/selfupdate"
+	"redhen/provision/statedir"
 )
 
 const (
@@ -41,6 +42,8 @@ var (
 	ErrNoContainerRuntime = errors.New("crun or catatonit is not installed")
 	ErrCannotIsolate      = errors.New("this kernel cannot isolate programs")
 	ErrNotPackagedProgram = errors.New("this is not the program of the Debian package")
+	ErrEarlierInstall     = errors.New("the unit of an earlier installation overrides that of the Debian package")
+	ErrUnsavedPrograms    = errors.New("a hosted program may have changes that are only on this box")
 )
 
 // checkCanHost checks the machine if c turns hosting on.
@@ -76,6 +79,9 @@ func (c *Config) switchPackagedBox(ctx context.Context) error {
 	if !isSameFile(c.SourceBinaryPath, c.rootedPath(debianBinaryPath)) {
 		return ErrNotPackagedProgram // the package's program may be too old for the drop-in
 	}
+	if c.Hosting == HostingOn && c.hasEarlierInstall() {
+		return ErrEarlierInstall // root would run that installation's program, whatever its release
+	}
 	if err := c.checkCanHost(); err != nil {
 		return err
 	}
@@ -90,6 +96,12 @@ func (c *Config) switchPackagedBox(ctx context.Context) error {
 	}
 	c.printHosting()
 	return nil
+}
+
+// hasEarlierInstall reports whether a unit from [Install] takes precedence over the package's.
+func (c *Config) hasEarlierInstall() bool {
+	unit, _ := os.ReadFile(c.rootedPath(SystemdUnitPath)) // usually there is none
+	return strings.Contains(string(unit), BinaryPath)
 }
 
 func isSameFile(a, b string) bool {
@@ -157,6 +169,14 @@ func (c *Config) turnHostingOn(binaryPath string) error {
 
 // turnHostingOff need not visit backup folders, because the box writes to them as the user redhen.
 func (c *Config) turnHostingOff() error {
+	isUnsaved := c.hasUnsavedPrograms()
+	if isUnsaved && !c.AllowsUnsaved {
+		return ErrUnsavedPrograms
+	}
+	if isUnsaved {
+		c.printLine("A program may have changes that are only on this box. Other boxes would run it without them.")
+		c.printLine("The changes stay in %s. To get them back, turn hosting on again and let the program run on this box.", StateDir)
+	}
 	user, err := c.lookUpUser()
 	if err != nil {
 		return err
@@ -175,6 +195,14 @@ func (c *Config) turnHostingOff() error {
 		return nil
 	}
 	return os.Chown(c.rootedPath(StateDir), user.uid, user.gid)
+}
+
+// hasUnsavedPrograms reports whether the stopped box has kept the lease of a program, as it does when
+// the last save fails. It cannot tell while the box's files are locked.
+func (c *Config) hasUnsavedPrograms() bool {
+	dir := filepath.Join(statedir.DataDir(c.rootedPath(StateDir)), statedir.ServicesDir)
+	runs, _ := statedir.Glob(filepath.Join(dir, "*"+statedir.SuffixServiceRun)) // the pattern is valid
+	return len(runs) > 0
 }
 
 func (c *Config) writeHostingFile(binaryPath string) error {

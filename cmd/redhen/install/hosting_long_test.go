@@ -3,6 +3,8 @@
 package install
 
 import (
+	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -52,5 +54,68 @@ func TestInstall_ReturnsAllFilesWhenHostingEnds(t *testing.T) {
 				t.Errorf("a file outside belongs to %s", got)
 			}
 		})
+	}
+}
+
+func TestInstall_WarnsOfUnsavedProgramsOnlyIfTheLastSaveFails(t *testing.T) {
+	const runFile = StateDir + "/services/00000000000000a1.run"
+	for name, c := range map[string]struct {
+		end   func(*fakeMachine)
+		warns bool
+	}{
+		"uninstalled": {func(m *fakeMachine) { testkit.Must(m.t, Uninstall(m.t.Context(), m.Config)) }, true},
+		"confirmed": {func(m *fakeMachine) {
+			m.AllowsUnsaved = true
+			m.install(HostingOff)
+		}, true},
+		"saved while stopping": {func(m *fakeMachine) {
+			m.RunCommand = func(_ context.Context, _ string, args ...string) error {
+				if args[0] == "stop" {
+					return os.Remove(m.rootedPath(runFile))
+				}
+				return nil
+			}
+			m.install(HostingOff)
+		}, false},
+	} {
+		m := newHostingMachine(t)
+		m.writeFile("/etc/passwd", fmt.Sprintf("redhen:x:%d:%d::/:\n", os.Getuid(), os.Getgid()))
+		m.install(HostingOn)
+		m.writeFile(runFile, "the ID of a run that holds the lease")
+		c.end(m)
+		if !m.isMissing(HostingPath) || strings.Contains(m.out.String(), "only on this box") != c.warns {
+			t.Errorf("%s: said %s", name, &m.out)
+		}
+	}
+}
+
+func TestPrerm_TurnsHostingOffBeforeARemovalOrDowngrade(t *testing.T) {
+	dpkg, err := exec.LookPath("dpkg")
+	if err != nil {
+		t.Skip("dpkg is not installed")
+	}
+	m := newFakeMachine(t, false)
+	m.writeFile(HostingPath, "")
+	m.writeFile(debianBinaryPath, "#!/bin/sh\necho redhen \"$@\"\n")
+	testkit.Must(t, os.Chmod(m.rootedPath(debianBinaryPath), 0o755))
+	testkit.Must(t, os.Symlink(dpkg, m.rootedPath("/usr/bin/dpkg")))
+	script := strings.NewReplacer(
+		"@VERSION@", "1:1.0",
+		HostingPath, m.rootedPath(HostingPath),
+		debianBinaryPath, m.rootedPath(debianBinaryPath),
+	).Replace(string(testkit.Value(os.ReadFile("files/redhen.prerm"))))
+	for args, want := range map[string]bool{
+		"remove":                  true,
+		"upgrade 0.20270104.9000": true,
+		"upgrade 1:1.0~rc1":       true,
+		"upgrade 1:1.0":           false,
+		"upgrade 1:1.1":           false,
+	} {
+		cmd := exec.Command("sh", append([]string{"-c", script, "prerm"}, strings.Fields(args)...)...)
+		cmd.Env = []string{"PATH=" + m.rootedPath("/usr/bin")} // which has no systemctl
+		out, err := cmd.CombinedOutput()
+		if err != nil || strings.Contains(string(out), "redhen install --no-hosting --yes") != want {
+			t.Errorf("prerm %s: %v: %s", args, err, out)
+		}
 	}
 }

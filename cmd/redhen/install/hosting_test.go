@@ -129,3 +129,33 @@ func TestInstall_NamesThePortsIfUfwIsOn(t *testing.T) {
 		}
 	}
 }
+
+func TestInstall_RefusesHostingWhileAnEarlierInstallationOverridesThePackage(t *testing.T) {
+	m := newHostingMachine(t)
+	m.install(HostingUnchanged)
+	m.installPackage()
+	m.Hosting = HostingOn
+	if err := Install(t.Context(), m.Config); !errors.Is(err, ErrEarlierInstall) || !m.isMissing(HostingPath) {
+		t.Errorf("got %v, and said %s", err, &m.out)
+	}
+	m.install(HostingOff) // removing the package needs this
+
+	m.writeFile(SystemdUnitPath, "ExecStart="+debianBinaryPath+" run") // as "systemctl edit --full" leaves it
+	m.install(HostingOn)
+}
+
+func TestInstall_KeepsHostingOnWhileAProgramIsUnsaved(t *testing.T) {
+	for _, dataDir := range []string{StateDir, StateDir + "/encrypted"} {
+		m := newHostingMachine(t)
+		m.install(HostingOn)
+		m.writeFile(dataDir+"/services/00000000000000a1.run", "the ID of a run that holds the lease")
+		m.Hosting = HostingOff
+		err := Install(t.Context(), m.Config)
+		if !errors.Is(err, ErrUnsavedPrograms) || m.isMissing(HostingPath) {
+			t.Fatalf("got %v, and said %s", err, &m.out)
+		}
+		if last := m.commandsRun[len(m.commandsRun)-1]; last != "systemctl start redhen.service" {
+			t.Errorf("the last command is %s", last)
+		}
+	}
+}

@@ -56,6 +56,8 @@ type Config struct {
 	InstallRootDir   string // directory below which the files are installed; "" means /
 	Out              io.Writer
 	Hosting          Hosting
+	// AllowsUnsaved turns hosting off even if a program could not save its last changes.
+	AllowsUnsaved bool
 
 	// CheckKernel, if set, returns why the running kernel cannot isolate programs.
 	CheckKernel func() error
@@ -269,6 +271,7 @@ func Uninstall(ctx context.Context, c Config) error {
 		return ErrNotInstalled
 	}
 	c.Hosting = HostingOff
+	c.AllowsUnsaved = true
 	if err := c.switchHosting(ctx, BinaryPath); err != nil {
 		return err
 	}
