@@ -262,12 +262,13 @@ func (a *Appliance) openCircleServices() (err error) {
 		Logger:   a.log,
 	})
 	c.Release.AttachComponents(release.BoxComponents{
-		RaftNode:      c.Node,
-		P2PHost:       c.Host,
-		Circle:        c.Circle,
-		Rejoiner:      c.Rejoin,
-		StatusMonitor: c.Status,
-		CheckServing:  a.checkWebUIServing,
+		RaftNode:       c.Node,
+		P2PHost:        c.Host,
+		Circle:         c.Circle,
+		Rejoiner:       c.Rejoin,
+		StatusMonitor:  c.Status,
+		CheckServing:   a.checkWebUIServing,
+		HasUnsavedData: a.features.hasUnsavedData,
 		Identity: func() release.Identity {
 			b := a.BoxInfo()
 			return release.Identity{ID: b.ID, BoxName: b.Name, HouseName: b.HouseName, IsClaimed: b.IsClaimed, IsDegraded: !b.DegradedReason.IsZero()}

@@ -159,6 +159,10 @@ func (fs *features) isDiskInUse(name string) bool {
 	return slices.ContainsFunc(fs.all(), func(f *core.Feature) bool { return f.UsesDisk != nil && f.UsesDisk(name) })
 }
 
+func (fs *features) hasUnsavedData() bool {
+	return slices.ContainsFunc(fs.all(), func(f *core.Feature) bool { return f.HasUnsavedData != nil && f.HasUnsavedData() })
+}
+
 func (fs *features) addFacts(facts *rules.Facts) {
 	for _, f := range fs.all() {
 		if f.Health.AddFacts != nil {

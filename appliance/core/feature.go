@@ -52,6 +52,9 @@ type Feature struct {
 	OnScreen func(*screen.State)
 	// UsesDisk keeps the box from erasing the named disk for another purpose.
 	UsesDisk func(name string) bool
+	// HasUnsavedData delays automatic updates, because a restart could lose changes that only this box
+	// has. The feature must report a fault if that lasts.
+	HasUnsavedData func() bool
 	// DiskAdopter lets a blank box continue from a data disk.
 	DiskAdopter DiskAdopter
 }

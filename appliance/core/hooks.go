@@ -9,7 +9,7 @@ import (
 // listHooks are the functions and interfaces in a [Feature] that any number of features may set,
 // because the box uses all of them. Every other one has a single owner.
 var listHooks = []string{
-	"OnUserActivity", "OnPasswordLogin", "OnBlankBoxInfo", "OnScreen", "UsesDisk",
+	"OnUserActivity", "OnPasswordLogin", "OnBlankBoxInfo", "OnScreen", "UsesDisk", "HasUnsavedData",
 	"Health.AddFacts", "Health.AddSlowFacts", "Health.AddAlertFacts",
 	"Protocol.Mount", "Protocol.IsAppRequest",
 	"Pages.Templates", "Pages.Settings", "Pages.Sidebar", "Pages.HasUnread", "Pages.OnHomePage",

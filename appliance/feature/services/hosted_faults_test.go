@@ -17,6 +17,7 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/buckets/s3/s3test"
+	"redhen/appliance/feature/services"
 	"redhen/appliance/feature/services/hosting"
 	"redhen/appliance/feature/services/hosting/hostingtest"
 	"redhen/appliance/health/status"
@@ -34,6 +35,7 @@ type faultyProgram struct {
 	last       atomic.Pointer[programRun]
 	isCrashing atomic.Bool // every start fails
 	isDiskFull atomic.Bool // no box has room for another disk
+	isOff      atomic.Bool // hosting is turned off at every box
 	isLagging  atomic.Bool // the boxes do not pass changes of the record to their workers
 }
 
@@ -75,6 +77,9 @@ func (r slowRuntime) OpenDisk(name string, size int64) (hosting.Disk, error) {
 func (r slowRuntime) Check() error {
 	for r.program.isLagging.Load() {
 		time.Sleep(time.Second)
+	}
+	if r.program.isOff.Load() {
+		return container.ErrUnsupported
 	}
 	return nil
 }
@@ -183,6 +188,10 @@ func TestHosted_KeepsTheLeaseWhileTheQuotaIsFull(t *testing.T) {
 		setQuota(map[ident.AccountID]int64{e.ada: 1})
 		e.write(e.mill, "post", "only here")
 		e.WaitUntil("a refused snapshot", time.Minute, func() bool { return e.status(e.mill).SaveProblem == hosting.ProblemQuota })
+		delaysUpdates := func(b *appliancetest.Box) bool { return appliancetest.Module[*services.Module](b).HasUnsavedData() }
+		if !delaysUpdates(e.mill) || delaysUpdates(e.oak) {
+			t.Error("only the box with the unsaved changes must delay automatic updates")
+		}
 
 		e.program.isCrashing.Store(true)
 		e.program.last.Load().stopServing()
@@ -199,6 +208,42 @@ func TestHosted_KeepsTheLeaseWhileTheQuotaIsFull(t *testing.T) {
 		}
 		setQuota(nil)
 		e.await(e.oak, hosting.StateRunning, "")
+		e.expect(e.oak, "post", "only here")
+	})
+}
+
+func TestHosted_KeepsUnsavedChangesWhileHostingIsOff(t *testing.T) {
+	withHostedService(t, 2, func(t *testing.T, e hostedEnv) {
+		e.consent(e.oak)
+		runFile := filepath.Join(e.oak.StateDir, statedir.ServicesDir, e.service.String()+statedir.SuffixServiceRun)
+		e.oak.Stop()
+		if _, err := os.Stat(runFile); err == nil {
+			t.Error("the installer would take a saved program for an unsaved one")
+		}
+		e.oak.Start()
+		e.WaitSettled()
+		e.await(e.oak, hosting.StateRunning, "")
+		e.waitUntilSaved(e.oak)
+		e.mill.Stop()
+		time.Sleep(time.Minute) // or else the snapshot would enter the log, and be committed later
+		e.write(e.oak, "post", "only here")
+		e.oak.Stop()
+		e.program.isOff.Store(true)
+		e.oak.Start()
+		e.mill.Start()
+		e.WaitSettled()
+		e.oak.LoggedInBrowser("ada").Get("/services/notes").WantText("@program.warning.unsaved")
+
+		waitTwoMonths := func() { e.must(os.Chtimes(runFile, time.Time{}, time.Now().AddDate(0, -2, 0))) }
+		waitTwoMonths()
+		e.must(programHostOf(e.oak).Withdraw(e.service))
+		time.Sleep(5 * time.Second)
+		waitTwoMonths()
+		e.oak.Stop()
+		e.program.isOff.Store(false)
+		e.oak.Start()
+		e.WaitSettled()
+		e.consent(e.oak)
 		e.expect(e.oak, "post", "only here")
 	})
 }

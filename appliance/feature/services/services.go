@@ -79,6 +79,7 @@ func New(c *core.Core, options Options, _ *files.Module, sites *sitehost.Module,
 				f.DownServices, f.UnsavedServices = m.serviceConsole().Faults(ctx)
 			},
 		},
+		HasUnsavedData:  m.ProgramHost.HasUnsavedData,
 		NameDependents:  m.nameDependents,
 		OnPasswordLogin: oidcui.RecordAuthTime(m.oidcProvider),
 	}

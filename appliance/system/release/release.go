@@ -47,6 +47,8 @@ type BoxComponents struct {
 	// CheckServing returns an error if the box is degraded (unable to run normally) or its web UI
 	// does not respond.
 	CheckServing func(context.Context) error
+	// HasUnsavedData is [update.AutoUpdateConfig.HasUnsavedData].
+	HasUnsavedData func() bool
 }
 
 // Identity names the box in the event log, and says whether it can write to that log.
@@ -152,7 +154,8 @@ func (m *Manager) RunAutoUpdateFromPeers(ctx context.Context) error {
 	}
 	return m.Updater.RunAutoUpdate(ctx, update.AutoUpdateConfig{
 		OnlinePeers: m.ReachablePeers, CanaryPeriod: m.cfg.CanaryPeriod, PollInterval: m.cfg.PollInterval, IsUpdateRequired: m.needsUpdateToParticipate,
-		HasKeeper: func() bool { return m.IsReleaseTooOld || m.components.Circle.IsClaimed() },
+		HasUnsavedData: m.components.HasUnsavedData,
+		HasKeeper:      func() bool { return m.IsReleaseTooOld || m.components.Circle.IsClaimed() },
 		OpenStream: func(ctx context.Context, box ident.BoxID) (p2p.Stream, error) {
 			return m.components.P2PHost.Open(ctx, box, update.Protocol)
 		},

@@ -50,6 +50,9 @@ type AutoUpdateConfig struct {
 	// polls its peers more often, and installs a new release without waiting for it to run well
 	// elsewhere for CanaryPeriod. If the field is nil, an update is never required.
 	IsUpdateRequired func() bool
+	// HasUnsavedData reports that a restart could lose changes that only this box has. The box then
+	// installs a release unasked only if IsUpdateRequired. The field may be nil.
+	HasUnsavedData func() bool
 	// HasKeeper reports whether somebody could turn off the daily check. Only then does the box
 	// contact the server of the release index. If the field is nil, the box has a keeper.
 	HasKeeper    func() bool
@@ -208,6 +211,9 @@ func (c AutoUpdateConfig) updateRequired() bool {
 
 // mayInstallUnasked reports whether the box may now install a release that the keeper has not chosen.
 func (u *Updater) mayInstallUnasked(f AutoUpdateConfig) bool {
+	if f.HasUnsavedData != nil && f.HasUnsavedData() && !f.updateRequired() {
+		return false
+	}
 	trial, err := u.cfg.InstallTarget.OnTrial()
 	return err == nil && !trial && !f.RequiresManualApproval() && !f.Now().Before(u.PostponedUntil())
 }

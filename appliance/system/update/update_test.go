@@ -517,3 +517,17 @@ func TestFindBestOffer_VariesPeer(t *testing.T) {
 		t.Errorf("it would fetch from %v alone", asked)
 	}
 }
+
+func TestAutoUpdate_WaitsForUnsavedDataUnlessRequired(t *testing.T) {
+	for _, c := range []struct{ isUnsaved, isRequired, want bool }{{false, false, true}, {true, false, false}, {true, true, true}} {
+		synctest.Test(t, func(t *testing.T) {
+			peer := newUpdatedPeer(t, 0)
+			peer.HasUnsavedData = func() bool { return c.isUnsaved }
+			peer.IsUpdateRequired = func() bool { return c.isRequired }
+			peer.CanaryPeriod = time.Nanosecond
+			if got := newStagingBox(t).runFor(15*time.Minute, peer); got != c.want {
+				t.Errorf("%+v: installed is %t", c, got)
+			}
+		})
+	}
+}

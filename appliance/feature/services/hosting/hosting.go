@@ -124,6 +124,7 @@ func (h *Host) Run(ctx context.Context) error {
 	}
 	closeRuntime() // containers outlive a process that was killed
 	defer closeRuntime()
+	defer h.extendRetention()
 	defer workers.Wait()
 	for isDue := true; ; {
 		changed := h.cfg.CircleChanged()
@@ -200,7 +201,23 @@ func (h *Host) startWorker(ctx context.Context, workers *sync.WaitGroup, t targe
 // after it has stopped hosting the service.
 const unsavedRetention = 30 * 24 * time.Hour
 
+// extendRetention makes unsavedRetention begin again while the box cannot run programs, because nobody
+// can save the changes meanwhile. It writes at most once a day for each service that still exists.
+func (h *Host) extendRetention() {
+	services, _ := h.cfg.Registry.List() // without the list, no disk is deleted
+	for _, s := range services {
+		run := h.cfg.runFile(s.ID)
+		if run.Current() == "" || time.Since(run.LastUsed()) < 24*time.Hour {
+			continue
+		}
+		if h.cfg.Machine.Runtime.Check() != nil {
+			run.touch()
+		}
+	}
+}
+
 func (h *Host) removeUnusedDisks(targets map[ident.ShardID]target) {
+	h.extendRetention()
 	disks, _ := h.cfg.Machine.Runtime.Disks() // the next call tries again
 	for name := range disks {
 		id, isData := parseDiskName(name)

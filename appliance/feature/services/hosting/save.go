@@ -3,7 +3,6 @@ package hosting
 import (
 	"context"
 	"errors"
-	"os"
 	"sync"
 	"time"
 
@@ -76,8 +75,8 @@ func (e *execution) saveLast(ctx context.Context) {
 func (e *execution) save(ctx context.Context, pauser *snapshot.Pauser) (snapshot.Result, error) {
 	start := time.Now()
 	result, err := e.copy.replica.Save(ctx, e.fenced, pauser, e.copy.label(e.target))
-	if err != nil { // unsavedRetention begins now; if this fails, it began with the run
-		_ = os.Chtimes(string(e.cfg.runFile(e.id)), time.Time{}, time.Now())
+	if err != nil {
+		e.cfg.runFile(e.id).touch()
 	}
 	usage, usageErr := e.copy.data.Usage()
 	e.update(func() {

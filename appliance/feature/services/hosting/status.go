@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"syscall"
@@ -192,11 +193,26 @@ func (h *Host) localStatus(_ context.Context, id ident.ShardID) (BoxStatus, erro
 		freeMiB += t.MemoryMiB
 		h.describeLastRun(&status, t)
 	}
+	if h.worker(id) == nil && h.cfg.runFile(id).Current() != "" {
+		status.SaveProblem = status.Problem // the last run has not saved, and cannot continue
+	}
 	if status.Problem == ProblemIsolation && status.Detail == "" {
 		status.Detail = cmp.Or(h.cfg.Machine.Runtime.Check(), error(ProblemIsolation)).Error()
 	}
 	status.Box, status.Architecture, status.FreeMemoryMiB = h.cfg.Box, h.cfg.Machine.Architecture, freeMiB
 	return status, err
+}
+
+// HasUnsavedData reports whether the last snapshot of a program at this box has failed.
+func (h *Host) HasUnsavedData() bool {
+	h.mu.Lock()
+	workers := slices.Collect(maps.Values(h.workers))
+	h.mu.Unlock()
+	return slices.ContainsFunc(workers, func(w *worker) bool {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		return w.isUnsaved
+	})
 }
 
 func (h *Host) worker(id ident.ShardID) *worker {

@@ -269,7 +269,7 @@ type runFile string
 func (c *Config) servicesDir() string { return filepath.Join(c.DataDir, statedir.ServicesDir) }
 
 func (c *Config) runFile(id ident.ShardID) runFile {
-	return runFile(filepath.Join(c.servicesDir(), id.String()+".run"))
+	return runFile(filepath.Join(c.servicesDir(), id.String()+statedir.SuffixServiceRun))
 }
 
 func (f runFile) Current() string {
@@ -297,6 +297,9 @@ func (f runFile) checkWritable() error {
 	}
 	return f.End("", false)
 }
+
+// touch makes unsavedRetention begin now. If that fails, it keeps its earlier beginning.
+func (f runFile) touch() { _ = os.Chtimes(string(f), time.Time{}, time.Now()) }
 
 func (f runFile) End(string, bool) error { return atomicfile.Remove(string(f)) }
 
