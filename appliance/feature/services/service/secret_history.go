@@ -19,6 +19,9 @@ import (
 // Keeping the replaced entries therefore keeps the secrets of every snapshot.
 
 const (
+	// secretHistoryMinFormatLevel is the level from which replaced entries stay. An older box deletes them
+	// with any change of their program, and counts them against the limits of all other programs.
+	secretHistoryMinFormatLevel = 6
 	// unnamedSecretsLifetime is how long an entry stays although neither a record nor a snapshot names it.
 	// A snapshot that names it may be on its way, or a merge may be about to bring both.
 	unnamedSecretsLifetime = 24 * time.Hour
@@ -73,12 +76,20 @@ func (r Registry) EarlierSecrets(s Service, saved circlestate.Program) (EarlierS
 		if then.ClientSecret != "" && now.ClientSecret != "" { // a manager may have pasted it into a variable
 			value = strings.ReplaceAll(value, then.ClientSecret, now.ClientSecret)
 		}
+		if latest, has := now.Variables[key]; has && latest.Value != value && !r.keepsSecretHistory() {
+			e.Lost = append(e.Lost, key) // going back would lose the latest value
+			continue
+		}
 		e.values[key] = value
 		if value != now.Variables[key].Value || !slices.Contains(presentKeys, key) {
 			e.Changed = append(e.Changed, key)
 		}
 	}
 	return e, nil
+}
+
+func (r Registry) keepsSecretHistory() bool {
+	return r.sites.CheckFormatLevel(secretHistoryMinFormatLevel) == nil
 }
 
 // HasSecrets reports whether the circle has a hosted service, without decoding any space.
@@ -149,12 +160,14 @@ func (r Registry) planRoom(sp circlestate.Space, size int64) (excess []string, _
 		return nil, err
 	}
 	var replaced []secretsEntry
+	var own []string
 	freeBytes := MaxTotalSecretsSize - size
 	freeEntries := maxSecretsEntries - 1
 	for _, e := range entries {
 		isOwn := path.Dir(e.name) == circlestate.ProgramSecretsDir(sp.ID)
 		switch {
 		case isOwn:
+			own = append(own, e.name)
 			replaced = append(replaced, e)
 		case e.isCurrent:
 			freeBytes -= e.size
@@ -165,6 +178,9 @@ func (r Registry) planRoom(sp circlestate.Space, size int64) (excess []string, _
 	}
 	if freeBytes < 0 || freeEntries < 0 {
 		return nil, &space.CodedError{Cause: space.ErrLimitExceeded, Code: "hosted-vault-full"}
+	}
+	if !r.keepsSecretHistory() {
+		return own, nil
 	}
 	return chooseExcess(replaced, freeBytes, freeEntries), nil
 }
