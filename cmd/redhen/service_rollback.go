@@ -62,8 +62,8 @@ func describeEarlierSecrets(s service.Snapshot) (text string) {
 		text += "These secrets go back to the values that they had then: " + strings.Join(s.ChangedSecrets, ", ") + "\n"
 	}
 	if s.MayRestoreStolenSecrets {
-		text += "If you replaced them because a box was stolen, use --keep-secrets or replace them again.\n" +
-			"The thief may know the earlier values.\n"
+		text += "If you replaced them because a box was stolen or split off, use --keep-secrets or replace them again.\n" +
+			"Whoever has that box may know the earlier values.\n"
 	}
 	if len(s.LostSecrets) > 0 {
 		text += "The earlier values of these secrets are not stored, so they keep their latest ones: " + strings.Join(s.LostSecrets, ", ") + "\n"

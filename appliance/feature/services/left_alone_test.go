@@ -164,6 +164,51 @@ func TestGoBack_RestoresSecretsAfterASplit(t *testing.T) {
 	})
 }
 
+// The box that stays takes over a program from a compose file, whose secret the box that left knows.
+func TestCompose_AsksForNewSecretsAfterASplit(t *testing.T) {
+	images := composeImages(t)
+	withProgramCircle(t, func(t *testing.T, p programEnv) {
+		const path, literal = "/services/notes", "url = ${REDHEN_URL}"
+		const yaml = `services: {web: {image: "test:v1", ports: [3000], environment: {KEY: "${KEY:?}"}, volumes: ["./app.ini:/etc/app.ini:ro"]}}`
+		asked := p.anna.PostMultipart("/programs/compose", "service", "notes", "compose", yaml, "files=images.tar", images, "files=app.ini", literal)
+		preview := asked.Submit("@compose.continue", "service", "notes", "variable-KEY", "known-to-both")
+		preview.Submit("@program.install.button", "service", "notes", "audience", "public", "disk", "64 MB")
+		p.anna.WaitForText(path+"/progress", "@hosting.ask|service=notes")
+		lookUp := func() service.Service { return testkit.Value(servicesOf(p.mill).ByName("notes")) }
+		e := hostedEnv{testEnv: &testEnv{Env: p.Env, service: lookUp().ID}, name: "notes"}
+		e.WaitForReplication(2, 5*time.Minute)
+		e.consent(p.oak, p.mill)
+		e.write(p.oak, "post", "common")
+		before := e.lastSnapshot(p.oak)
+		p.anna.Get(path).WantNo("@program.warning.split")
+
+		p.ben.PostWithPassword("/circle/part", "ben", "box", string(p.oak.ID()), "anyway", "yes")
+		e.await(p.mill, hosting.StateRunning, "")
+		time.Sleep(2 * time.Minute) // the vault gets a new key
+		p.anna.Get(path).WantText("@program.warning.split")
+		anna := appliancetest.MustAccountID(t, p.mill, "anna")
+		e.must(servicesOf(p.mill).SetProgram(t.Context(), anna, "notes", func(p *circlestate.Program) error {
+			p.Env[0].Value = "replaced"
+			return nil
+		}, nil))
+		wantKey := func(want string) {
+			time.Sleep(time.Minute)
+			e.expect(p.mill, "", "KEY="+want)
+		}
+		wantKey("replaced")
+		e.expect(p.mill, "post", "common")
+		p.anna.PostForm(path, "do", "secret")
+		p.anna.Get(path).WantNo("@program.warning.split")
+
+		p.anna.Get(path + "/history?snapshot=" + before).WantText("@program.go-back.stolen-secrets").Submit("@program.go-back")
+		wantKey("known-to-both")
+		resolved := testkit.Value(servicesOf(p.mill).ResolveProgram(lookUp(), map[string]string{"REDHEN_URL": "https://notes.example"}))
+		if len(resolved.Files) != 1 || resolved.Files[0].Content != literal {
+			t.Errorf("the program has the files %+v", resolved.Files)
+		}
+	})
+}
+
 func TestProgramRecords_ReplacedSecretsLastAsLongAsTheirSnapshots(t *testing.T) {
 	appliancetest.WithDatedCircle(t, testFeatures, []string{"anna"}, func(v appliancetest.WebCircle, boxes []*appliancetest.Box) {
 		t, ctx, box := v.T, v.T.Context(), boxes[0]

@@ -45,12 +45,13 @@ func (m *Manager) describeMoment(to moment) service.Snapshot {
 	s := describeSnapshot(to.info)
 	s.ChangedSecrets = to.secrets.Changed
 	s.LostSecrets = to.secrets.Lost
-	s.MayRestoreStolenSecrets = len(s.ChangedSecrets) > 0 && circlestate.Read(m.cfg.ViewCircleState, hasStolenBox)
+	s.MayRestoreStolenSecrets = len(s.ChangedSecrets) > 0 && circlestate.Read(m.cfg.ViewCircleState, hasLockedOutBox)
 	return s
 }
 
-func hasStolenBox(v circlestate.View) bool {
-	return slices.ContainsFunc(v.Roster().AllBoxes(), func(b roster.Box) bool { return b.Status == roster.StatusStolen })
+// hasLockedOutBox reports whether a box was stolen or has split off.
+func hasLockedOutBox(v circlestate.View) bool {
+	return slices.ContainsFunc(v.Roster().AllBoxes(), func(b roster.Box) bool { return b.Status.IsLockedOut() })
 }
 
 // PreviewGoBack describes one snapshot, and names the secrets that going back to it would change.

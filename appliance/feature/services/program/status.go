@@ -13,6 +13,7 @@ import (
 	"redhen/appliance/feature/services/settingtext"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
+	"redhen/provision/roster"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -58,10 +59,26 @@ func (m *Manager) Describe(ctx context.Context, s service.Service) *service.Prog
 	o.Entrypoint, o.User = p.Entrypoint, p.User
 	o.Containers = describeContainers(*p)
 	o.Warnings = proxyWarnings(i18n.FromContext(ctx), *p)
+	o.HasSecretsFromBeforeSplit = m.hasSecretsFromBeforeSplit(s)
+	if o.HasSecretsFromBeforeSplit {
+		o.Warnings = append(o.Warnings, i18n.FromContext(ctx).Translate("program.warning.split"))
+	}
 	statuses := m.cfg.Host.Statuses(ctx, s.ID)
 	describeStatus(i18n.FromContext(ctx), o, m.places(), statuses)
 	describeFolders(i18n.FromContext(ctx), o, *p, statuses)
 	return o
+}
+
+// hasSecretsFromBeforeSplit reports whether a box that has split off knows the client secret of s. The
+// circle does not record the age of the other secrets, so managers are asked to replace those first.
+func (m *Manager) hasSecretsFromBeforeSplit(s service.Service) bool {
+	return circlestate.Read(m.cfg.ViewCircleState, func(v circlestate.View) bool {
+		ref := circlestate.CredentialRef{Kind: circlestate.CredClientSecret, ID: s.ClientSecretHash[:]}
+		origin, _ := v.CredentialOrigin(ref) // a secret of unknown origin counts as old
+		return slices.ContainsFunc(v.Roster().AllBoxes(), func(b roster.Box) bool {
+			return b.Status == roster.StatusSplitOff && b.StatusRevision > origin.RosterLenAtCreation
+		})
+	})
 }
 
 // describeStatus fills in the fields of o that depend on the boxes.

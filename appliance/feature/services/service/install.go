@@ -75,6 +75,9 @@ type ProgramOverview struct {
 	UnsavedFolders []UnsavedFolder `json:"unsaved_folders,omitempty"`
 	// IsUpdatePending says that the old version still runs, because the new image is not ready.
 	IsUpdatePending bool `json:"update_pending,omitempty"`
+
+	// HasSecretsFromBeforeSplit says that the circle has split since the client secret was last replaced.
+	HasSecretsFromBeforeSplit bool `json:"secrets_from_before_split,omitempty"`
 }
 
 // BoxOverview says what one box does for a hosted service.
@@ -142,7 +145,8 @@ type Snapshot struct {
 	ChangedSecrets []string `json:"changed_secrets,omitempty"`
 	// LostSecrets names those whose values of that time are not stored, and that keep their latest ones.
 	LostSecrets []string `json:"lost_secrets,omitempty"`
-	// MayRestoreStolenSecrets says that a box was stolen, whose thief may know the values of ChangedSecrets.
+	// MayRestoreStolenSecrets says that a box that was stolen or has split off may have the values of
+	// ChangedSecrets.
 	MayRestoreStolenSecrets bool `json:"may_restore_stolen_secrets,omitempty"`
 }
 
