@@ -2,6 +2,7 @@ package appliancetest_test
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"os"
 	"path"
@@ -16,6 +17,7 @@ import (
 	"redhen/appliance/feature/buckets/bucketstest"
 	"redhen/appliance/feature/sitehost/site"
 	"redhen/appliance/feature/websites/draft"
+	"redhen/appliance/files/rewind"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/media/photometa"
@@ -131,6 +133,90 @@ func TestRewind_KeepsWhatHasTakenTheNameOfLostContent(t *testing.T) {
 		}
 		e.box.MustHaveFile("ada", "/intact/d", []byte("old"))
 		e.box.MustHaveFile("ada", "/moved", []byte("old"))
+	})
+}
+
+// rewind takes Ada's files back to a time, and calls progress before each batch of writes.
+func (e lossEnv) rewind(ctx context.Context, to string, progress func()) error {
+	sp := testkit.Value(e.box.Core().Rewind.Open(e.files().Account(), "ada"))
+	request := rewind.Request{To: testkit.Value(time.Parse(time.RFC3339, to))}
+	_, err := sp.Rewind(ctx, request, func(int, int) { progress() })
+	return err
+}
+
+// countIntactFiles returns how many of Ada's files have the size of e.intact.
+func (e lossEnv) countIntactFiles() (n int) {
+	testkit.Must(e.T, e.files().WalkFiles(e.T.Context(), "/", func(file space.Info) {
+		if file.Size == int64(len(e.intact)) {
+			n++
+		}
+	}))
+	return n
+}
+
+func TestRewind_KeptFolderHasItsMembersFiles(t *testing.T) {
+	withLossEnv(t, func(t *testing.T, e lossEnv) {
+		ctx, robin := t.Context(), appliancetest.MustAccountID(t, e.box, "robin")
+		testkit.Value(e.files().EnsureFolder(ctx, "/Family/Trip"))
+		e.box.MustWrite("ada", "/Family/Trip/b", e.lost)
+		members := []circlestate.SpaceMember{{Account: robin, Permission: circlestate.PermissionAdd}}
+		share := testkit.Value(albumsOf(e.box).ShareFolder(ctx, e.files().Account(), "/Family", members))
+		to := timeBetweenWrites()
+		testkit.Value(e.files().Move(ctx, "/Family/Trip", "/Family/Trip.old", space.MoveOptions{}))
+		testkit.Value(e.files().EnsureFolder(ctx, "/Family/Trip/Day 1"))
+		robinsView := testkit.Value(albumsOf(e.box).UserFS(robin, share.SpaceName))
+		testkit.Value(robinsView.Put(ctx, "/Trip/Day 1/b", bytes.NewReader(e.intact), space.PutOptions{}))
+		e.loseContent()
+
+		testkit.Must(t, e.rewind(ctx, to, func() {}))
+		if n := e.countIntactFiles(); n != 1 {
+			t.Errorf("Robin's file exists %d times", n)
+		}
+	})
+}
+
+func TestRewind_KeepsTheIntactFileIfItIsInterrupted(t *testing.T) {
+	withLossEnv(t, func(t *testing.T, e lossEnv) {
+		e.box.MustWrite("ada", "/doc", e.lost)
+		e.box.MustWrite("ada", "/other", []byte("old"))
+		to := timeBetweenWrites()
+		testkit.Value(e.files().Remove(t.Context(), "/doc", space.WriteOptions{}))
+		time.Sleep(time.Hour) // otherwise the new file could count as a save of the deleted one
+		e.box.MustWrite("ada", "/doc", e.intact)
+		e.box.MustWrite("ada", "/other", []byte("new"))
+		e.loseContent()
+
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		err := e.rewind(ctx, to, func() {
+			if doc, _ := e.files().Stat(ctx, "/doc"); doc.Size == int64(len(e.lost)) {
+				cancel()
+			}
+		})
+		if n := e.countIntactFiles(); err == nil || n != 1 {
+			t.Errorf("the rewind has ended with %v, and the intact file exists %d times", err, n)
+		}
+	})
+}
+
+func TestRewind_HidesAPhotoWhoseEarlierContentIsLost(t *testing.T) {
+	withLossEnv(t, func(t *testing.T, e lossEnv) {
+		setVisibility := func(value []byte) {
+			props := map[string][]byte{photometa.VisibilityProp: value}
+			testkit.Value(e.files().SetProps(t.Context(), "/a.jpg", props, space.WriteOptions{}))
+		}
+		e.box.MustWrite("ada", "/a.jpg", e.lost)
+		setVisibility(photometa.Hidden.Value())
+		to := timeBetweenWrites()
+		setVisibility(nil)
+		e.box.MustWrite("ada", "/a.jpg", e.intact)
+		e.loseContent()
+
+		testkit.Must(t, e.rewind(t.Context(), to, func() {}))
+		e.box.MustHaveFile("ada", "/a.jpg", e.intact)
+		if photo := testkit.Value(e.files().Stat(t.Context(), "/a.jpg")); !photo.IsWithheld() {
+			t.Error("the photo is visible")
+		}
 	})
 }
 

@@ -3,6 +3,8 @@ package rewind
 import (
 	"context"
 	"errors"
+	"path"
+	"time"
 
 	"redhen/appliance/files/space"
 	"redhen/raftnode/fsm/catalog"
@@ -11,6 +13,9 @@ import (
 // A plan knows only the catalog, which also lists versions whose content is missing. If such a version
 // replaced an intact file, the intact content would expire. A version that waits for an offline box or
 // an absent backup counts as missing too, because neither may return.
+
+// keepTimeout limits how long a rewind may take to bring back what it should not have removed.
+const keepTimeout = 30 * time.Minute
 
 // errContentMissing means that a file keeps its content, because its earlier content cannot be read.
 var errContentMissing = errors.New("the earlier content is missing")
@@ -53,10 +58,14 @@ func (sp Space) write(ctx context.Context, op catalog.Op) (isApplied bool, _ err
 // keepReplacedFiles handles the files and folders that were deleted or moved away, and then created again.
 // If the earlier item has taken the name back but cannot be read completely, the newer one returns from the
 // trash as a conflict copy, and is added to kept. Repeating the rewind keeps that copy in the same way.
+// It goes on after ctx is done, for at most keepTimeout.
 func (sp Space) keepReplacedFiles(ctx context.Context, steps []*catalog.RewindStep, kept *catalog.RewindGroup) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), keepTimeout)
+	defer cancel()
 	if sp.store.HasAllContents(ctx) {
 		return nil
 	}
+	keptPaths := map[string]bool{}
 	for _, s := range firstStepsOfRemovedNodes(steps) {
 		isMissing, err := sp.lacksContentAt(ctx, s.Dir, catalog.NameBeforeConflict(s.Name))
 		if err != nil {
@@ -65,16 +74,54 @@ func (sp Space) keepReplacedFiles(ctx context.Context, steps []*catalog.RewindSt
 		if !isMissing {
 			continue
 		}
-		undelete := catalog.RewindStep{Kind: catalog.Restore, Node: s.Node, ToDir: s.Dir, ToName: s.Name}
-		isApplied, err := sp.write(ctx, undelete.Op())
+		isApplied, err := sp.undoRemoval(ctx, s)
 		if err != nil {
 			return err
 		}
 		if isApplied {
-			kept.Add(1, func() string { return sp.pathOf(ctx, s) })
+			p := sp.pathOf(ctx, s)
+			keptPaths[p] = true
+			kept.Add(1, func() string { return p })
+		}
+	}
+	return sp.refillFolders(ctx, steps, keptPaths)
+}
+
+// refillFolders brings back the files of other users into the folders that have returned from the trash. A
+// plan removes such files singly, so that their authors can restore them.
+func (sp Space) refillFolders(ctx context.Context, steps []*catalog.RewindStep, folders map[string]bool) error {
+	if len(folders) == 0 {
+		return nil
+	}
+	for _, s := range steps {
+		if s.Kind != catalog.Remove || !s.EmptiesDir() {
+			continue
+		}
+		dir, err := sp.files().Locate(ctx, s.Dir[:])
+		if err == nil && isWithinAny(dir.Path, folders) {
+			_, err = sp.undoRemoval(ctx, s)
+		}
+		if err != nil && !errors.Is(err, space.ErrNotFound) {
+			return err
 		}
 	}
 	return nil
+}
+
+// isWithinAny reports whether the absolute path p is one of the folders, or lies below one.
+func isWithinAny(p string, folders map[string]bool) bool {
+	for ; p != "/"; p = path.Dir(p) {
+		if folders[p] {
+			return true
+		}
+	}
+	return false
+}
+
+// undoRemoval restores the node of a step to the place that it had before that step.
+func (sp Space) undoRemoval(ctx context.Context, s *catalog.RewindStep) (isApplied bool, _ error) {
+	undelete := catalog.RewindStep{Kind: catalog.Restore, Node: s.Node, ToDir: s.Dir, ToName: s.Name}
+	return sp.write(ctx, undelete.Op())
 }
 
 // firstStepsOfRemovedNodes returns the first step of each node that the steps remove. That step has the

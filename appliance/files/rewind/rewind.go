@@ -21,6 +21,7 @@ import (
 	"redhen/provision/slots"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/visibility"
 	"redhen/raftnode/replica/outbox"
 )
 
@@ -263,9 +264,8 @@ func (sp Space) Rewind(ctx context.Context, r Request, progress func(done, total
 	sp.tellPeople(ctx, res.OtherPeople) // first, because an interrupted rewind would not find them again
 	total := res.Restored.Count + res.Reverted.Count + res.Moved.Count + res.Updated.Count + res.Removed.Count + res.Skipped.Count
 	err = sp.applySteps(ctx, steps, &res, progress)
-	if err == nil {
-		err = sp.keepReplacedFiles(ctx, steps, &res.Damaged)
-	}
+	// This also follows an error, because the next plan has no steps for what is in the trash by now.
+	err = cmp.Or(err, sp.keepReplacedFiles(ctx, steps, &res.Damaged))
 	res.ChangeCount = max(total-res.Skipped.Count-res.Damaged.Count, 0)
 	res.Undo.PreviewedAt = sp.service.endMillisecond()
 	if err == nil && res.Damaged.Count == 0 {
@@ -295,16 +295,23 @@ const stepsPerBatch = 8 * space.MaxConcurrentWrites
 
 // applySteps applies the steps phase by phase. If the write for an item is rejected, the item is
 // added to res.Skipped and its later steps are left out. The same goes for res.Damaged if its earlier
-// content is missing.
+// content is missing, except that a photo is still hidden again.
 func (sp Space) applySteps(ctx context.Context, steps []*catalog.RewindStep, res *Result, progress func(done, total int)) error {
 	failed, hasFailedMove := map[catalog.NodeID]bool{}, false
+	lacksContent := map[catalog.NodeID]bool{}
+	omit := func(s *catalog.RewindStep) bool {
+		if lacksContent[s.Node] && s.Kind == catalog.SetProps {
+			return !visibility.IsConcealed(s.DeadProps)
+		}
+		return failed[s.Node] || (hasFailedMove && s.NeedsAllMoves())
+	}
 	for done := 0; done < len(steps); {
 		progress(done, len(steps))
 		batch := steps[done:min(done+stepsPerBatch, len(steps))]
 		if end := slices.IndexFunc(batch, func(s *catalog.RewindStep) bool { return s.Phase != batch[0].Phase }); end >= 0 {
 			batch = batch[:end]
 		}
-		results, err := sp.applyBatch(ctx, batch, func(s *catalog.RewindStep) bool { return failed[s.Node] || hasFailedMove && s.NeedsAllMoves() })
+		results, err := sp.applyBatch(ctx, batch, omit)
 		if err != nil {
 			return err
 		}
@@ -314,6 +321,7 @@ func (sp Space) applySteps(ctx context.Context, steps []*catalog.RewindStep, res
 				group := &res.Skipped
 				if results[i].isContentMissing {
 					group = &res.Damaged
+					lacksContent[s.Node] = true
 				}
 				group.Add(1, func() string { return sp.pathOf(ctx, s) })
 			}
