@@ -107,6 +107,32 @@ func TestPut_FailsIfTheKeyIsRevokedMeanwhile(t *testing.T) {
 	})
 }
 
+func TestPut_FailsIfTheMemberIsRemovedMeanwhile(t *testing.T) {
+	bucketstest.WithCircle(t, testFeatures, 1, func(t *testing.T, at []bucketstest.Client) {
+		c, member := at[0], at[0]
+		c.Box.AddAccount("robin")
+		member.Key = bucket.Key{Account: appliancetest.MustAccountID(t, c.Box, "robin")}
+		member = member.WithKey(bucket.KeyOptions{})
+		setRole := func(role string) error {
+			return bucketsOf(c.Box).SetRole(t.Context(), c.Key.Account, "eggs", member.Key.Account, role)
+		}
+		must(t, setRole("write"))
+		member.Expect("200", "PUT /eggs/a", "original")
+		reader, writer := io.Pipe()
+		go func() {
+			defer writer.Close()
+			io.WriteString(writer, "slow ")
+			time.Sleep(time.Second)
+			if err := setRole("none"); err != nil {
+				t.Error(err)
+			}
+			io.WriteString(writer, "upload")
+		}()
+		member.Send("PUT /eggs/a", reader).WantStatus(403)
+		c.Expect("200 original$", "GET /eggs/a", "")
+	})
+}
+
 func TestAccessKeys_AreLimitedToTheirRights(t *testing.T) {
 	bucketstest.WithCircle(t, testFeatures, 1, func(t *testing.T, at []bucketstest.Client) {
 		c, all, reader := at[0], at[0].WithKey(bucket.KeyOptions{}), at[0].WithKey(bucket.KeyOptions{IsReadOnly: true})

@@ -3,6 +3,7 @@ package nextcloud
 import (
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"strings"
 	"time"
@@ -39,7 +40,12 @@ func streamScope(fileID string) string { return "stream " + fileID }
 // createStreamAddress returns a streaming address for the file whose ID the request's form names.
 func (q *request) createStreamAddress() (any, error) {
 	q.r.Body = http.MaxBytesReader(q.w, q.r.Body, maxStreamFormBytes)
-	file, err := q.findFreshByID(q.r.FormValue("fileId"))
+	requestedID := q.r.FormValue("fileId")
+	// FormValue ignores errors. The body fails if the password has changed since the request began.
+	if _, err := io.Copy(io.Discard, q.r.Body); err != nil {
+		return nil, statusError(http.StatusBadRequest)
+	}
+	file, err := q.findFreshByID(requestedID)
 	if err != nil {
 		return nil, err
 	}

@@ -164,11 +164,18 @@ func (q *request) useAccessKey(id string, verify func(secret string) error) (err
 	return q.checkExposure(q.accessKey)
 }
 
-// recheckAccessKey returns an S3 error if the request's key has stopped working since it was verified.
+// recheckAccessKey returns an S3 error if the request's key has stopped working since it was verified,
+// or if its user may no longer write to somebody else's bucket.
 func (q *request) recheckAccessKey() error {
 	key, err := q.cfg.Buckets.LookupKey(q.ctx, q.accessKey.ID)
 	if err != nil {
 		return q.translateError(err)
+	}
+	isOthersBucket := q.store.space != nil && q.store.bucket.OwnerID != key.Account
+	if isOthersBucket && !isRead(q.r) {
+		if _, err := q.cfg.Buckets.Authorize(q.ctx, key, q.bucketName, true); err != nil {
+			return q.translateError(err)
+		}
 	}
 	return q.checkExposure(key)
 }

@@ -67,14 +67,8 @@ func (s *requestState) handlePut() error {
 	if s.Request.ContentLength > organizer.MaxItemBytes {
 		return organizer.ReasonTooLarge
 	}
-	c, err := s.loadCollection()
-	if errors.Is(err, space.ErrNotFound) {
-		return space.ErrNoParent
-	}
+	c, err := s.loadCollectionForPut()
 	if err != nil {
-		return err
-	}
-	if err := s.checkWritable(c, "write"); err != nil {
 		return err
 	}
 	content, err := budget.ReserveAndReadBody(s.ctx(), s.Request.Body, s.Request.ContentLength, organizer.MaxItemBytes)
@@ -86,6 +80,11 @@ func (s *requestState) handlePut() error {
 	case err != nil:
 		return fmt.Errorf("%w: %w", space.ErrUploadTruncated, err)
 	}
+	if !c.IsOwn() { // the owner may have stopped sharing while the body was arriving
+		if c, err = s.loadCollectionForPut(); err != nil {
+			return err
+		}
+	}
 	a, err := s.organizer.Put(s.ctx(), c.Files, c, s.target.itemName, content, organizer.Preconditions{IfMatch: s.headerETags("If-Match"), IfNoneMatch: s.headerETags("If-None-Match")})
 	if err != nil {
 		return err
@@ -94,6 +93,18 @@ func (s *requestState) handlePut() error {
 		s.Writer.Header().Set("ETag", a.Info.ETag())
 	}
 	return s.respondToWrite(a, a.WasCreated)
+}
+
+// loadCollectionForPut returns the request's collection if the user may write to it.
+func (s *requestState) loadCollectionForPut() (organizer.Collection, error) {
+	c, err := s.loadCollection()
+	if errors.Is(err, space.ErrNotFound) {
+		return c, space.ErrNoParent
+	}
+	if err != nil {
+		return c, err
+	}
+	return c, s.checkWritable(c, "write")
 }
 
 func (s *requestState) handleDelete() error {
