@@ -23,6 +23,7 @@ import (
 	"redhen/appliance/media/photometa"
 	"redhen/provision/statedir"
 	"redhen/provision/testtier/testkit"
+	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/storage/chunk"
 )
@@ -217,6 +218,34 @@ func TestRewind_HidesAPhotoWhoseEarlierContentIsLost(t *testing.T) {
 		if photo := testkit.Value(e.files().Stat(t.Context(), "/a.jpg")); !photo.IsWithheld() {
 			t.Error("the photo is visible")
 		}
+	})
+}
+
+func TestRewind_DoesNotShareNewerContentInPlaceOfLostContent(t *testing.T) {
+	withLossEnv(t, func(t *testing.T, e lossEnv) {
+		ctx, ada := t.Context(), newSharer(t, e.box, "ada")
+		ada.folder("/Family", newSharer(t, e.box, "robin").as(circlestate.PermissionView))
+		e.box.MustWrite("ada", "/Family/deleted", e.lost)
+		e.box.MustWrite("ada", "/Family/moved", e.lost)
+		e.box.MustWrite("ada", "/Family/other", []byte("old"))
+		to := testkit.Value(time.Parse(time.RFC3339, timeBetweenWrites()))
+		testkit.Value(e.files().EnsureFolder(ctx, "/Private"))
+		testkit.Value(e.files().Move(ctx, "/Family/moved", "/Private/moved", space.MoveOptions{}))
+		for _, p := range []string{"/Family/deleted", "/Private/moved", "/Family/other"} {
+			e.box.MustWrite("ada", p, e.intact)
+		}
+		testkit.Value(e.files().Remove(ctx, "/Family/deleted", space.WriteOptions{}))
+		testkit.Value(e.files().Remove(ctx, "/Family/other", space.WriteOptions{}))
+		e.loseContent()
+
+		sp := testkit.Value(e.box.Core().Spaces.NewRewindService().Open(ada.id, "ada"))
+		request := rewind.Request{To: to, Reopen: catalog.Withdrawals{Deleted: true, Moved: true}}
+		testkit.Value(sp.Rewind(ctx, request, func(int, int) {}))
+		if shared := testkit.Value(e.files().List(ctx, "/Family")); len(shared) != 1 {
+			t.Errorf("the shared folder has %d files, want only the one with its earlier content", len(shared))
+		}
+		e.box.MustHaveFile("ada", "/Family/other", []byte("old"))
+		e.box.MustHaveFile("ada", "/Private/moved", e.intact)
 	})
 }
 

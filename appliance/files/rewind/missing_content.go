@@ -14,7 +14,7 @@ import (
 // replaced an intact file, the intact content would expire. A version that waits for an offline box or
 // an absent backup counts as missing too, because neither may return.
 
-// keepTimeout limits how long a rewind may take to bring back what it should not have removed.
+// keepTimeout limits how long a rewind may take to correct its steps for missing content.
 const keepTimeout = 30 * time.Minute
 
 // errContentMissing means that a file keeps its content, because its earlier content cannot be read.
@@ -25,11 +25,15 @@ func (sp Space) files() *space.FS {
 	return space.New(space.Config{Store: sp.store, Availability: sp.store, Account: sp.user})
 }
 
+// changesContent reports whether a step makes an earlier version of a file current.
+func changesContent(s *catalog.RewindStep) bool {
+	return s.Kind == catalog.Restore && s.RestoreVersion != s.BaseVersion
+}
+
 // applyStep writes a step and reports whether it took effect. It returns errContentMissing instead of
 // making a version current that cannot be read.
 func (sp Space) applyStep(ctx context.Context, s *catalog.RewindStep) (isApplied bool, _ error) {
-	changesContent := s.Kind == catalog.Restore && s.RestoreVersion != s.BaseVersion
-	if !changesContent || sp.store.HasAllContents(ctx) {
+	if !changesContent(s) || sp.store.HasAllContents(ctx) {
 		return sp.write(ctx, s.Op())
 	}
 	if s.ToName != "" { // the file must leave the trash before its versions can be read
@@ -58,10 +62,7 @@ func (sp Space) write(ctx context.Context, op catalog.Op) (isApplied bool, _ err
 // keepReplacedFiles handles the files and folders that were deleted or moved away, and then created again.
 // If the earlier item has taken the name back but cannot be read completely, the newer one returns from the
 // trash as a conflict copy, and is added to kept. Repeating the rewind keeps that copy in the same way.
-// It goes on after ctx is done, for at most keepTimeout.
 func (sp Space) keepReplacedFiles(ctx context.Context, steps []*catalog.RewindStep, kept *catalog.RewindGroup) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), keepTimeout)
-	defer cancel()
 	if sp.store.HasAllContents(ctx) {
 		return nil
 	}

@@ -254,6 +254,10 @@ func (sp Space) Rewind(ctx context.Context, r Request, progress func(done, total
 	if res.Preview, steps, err = sp.plan(ctx, r, true); err != nil || len(steps) == 0 {
 		return res, err
 	}
+	formerPlaces, err := sp.findFormerPlaces(ctx, r, steps)
+	if err != nil {
+		return res, err
+	}
 	res.Undo = res.Request
 	// From format level 4 on, the catalog knows that the steps of a rewind withdraw nothing.
 	res.Undo.Reopen = catalog.Withdrawals{Deleted: !res.KnowsNames && res.NamesKnownSince.IsZero()}
@@ -264,8 +268,10 @@ func (sp Space) Rewind(ctx context.Context, r Request, progress func(done, total
 	sp.tellPeople(ctx, res.OtherPeople) // first, because an interrupted rewind would not find them again
 	total := res.Restored.Count + res.Reverted.Count + res.Moved.Count + res.Updated.Count + res.Removed.Count + res.Skipped.Count
 	err = sp.applySteps(ctx, steps, &res, progress)
-	// This also follows an error, because the next plan has no steps for what is in the trash by now.
-	err = cmp.Or(err, sp.keepReplacedFiles(ctx, steps, &res.Damaged))
+	// The corrections also follow an error, because the next plan would not know what these steps have done.
+	keepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), keepTimeout)
+	defer cancel()
+	err = cmp.Or(err, sp.putBackNewerContent(keepCtx, formerPlaces, &res.Damaged), sp.keepReplacedFiles(keepCtx, steps, &res.Damaged))
 	res.ChangeCount = max(total-res.Skipped.Count-res.Damaged.Count, 0)
 	res.Undo.PreviewedAt = sp.service.endMillisecond()
 	if err == nil && res.Damaged.Count == 0 {
