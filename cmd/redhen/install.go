@@ -126,8 +126,8 @@ func explainInstallError(err error) error {
 		return newError("cannot-host", "Hosting is still off, because the box would go back to an older release. "+
 			"Install the package or program of the release that the box runs, or a newer one, and try again.")
 	case errors.Is(err, install.ErrUnsavedPrograms):
-		return newError("unsaved", "Hosting is still on, because a program may have changes that are only on this box. "+
-			"Try again when redhen service list shows that it is saved. To leave the changes on this box, add --yes.")
+		return newError("unsaved", "The box was restarted with hosting still on, because a program may have changes that are only on this box. "+
+			"Let the program run on this box until redhen service list shows that it is saved, and try again. To leave the changes on this box, add --yes.")
 	case errors.Is(err, install.ErrNoContainerRuntime):
 		return newError("cannot-host", "Install the programs that run containers first: sudo apt install crun catatonit. Nothing was changed.")
 	case errors.Is(err, install.ErrInContainer):

@@ -51,7 +51,7 @@ type runFlags struct {
 	p2pPort                          int
 	relays                           []string
 	noLAN, exitWithParent            bool
-	cleansUp                         bool
+	cleansUp, checksHosting          bool
 	useScreenAndLED, manageWifi      bool
 	enableUpdates, isSupervisedChild bool
 	voterPromotionDelay              time.Duration
@@ -86,9 +86,11 @@ func (a *app) runCommand() *cobra.Command {
 	cmd.Flags().StringVar(&f.fallbackIssuer, "demo-issuer", "", "OpenID Connect issuer while the circle has no web address")
 	cmd.Flags().BoolVar(&f.exitWithParent, "with-parent", false, "exit when standard input is closed")
 	cmd.Flags().BoolVar(&f.cleansUp, "clean-up", false, "run no box, and remove the containers and firewall rules that a crashed box has left")
+	cmd.Flags().BoolVar(&f.checksHosting, "check-hosting-support", false, "run no box, and succeed; a release that must not run as root on an installed box lacks this flag")
 	cmd.Flags().MarkHidden("promote-after") // MarkHidden cannot fail, because these flags are defined above
 	cmd.Flags().MarkHidden("absence-hour")
 	cmd.Flags().MarkHidden("clean-up")
+	cmd.Flags().MarkHidden("check-hosting-support")
 	cmd.Flags().MarkHidden("with-parent")
 	cmd.Flags().MarkHidden("demo-issuer")
 	cmd.Flags().MarkHidden("started")
@@ -160,6 +162,9 @@ func (f runFlags) config(dir string, logOutput io.Writer) (appliance.Config, err
 }
 
 func (a *app) runBox(ctx context.Context, f runFlags) error {
+	if f.checksHosting {
+		return nil
+	}
 	if f.cleansUp {
 		return container.CleanUp()
 	}

@@ -176,6 +176,7 @@ func (c *Config) turnHostingOff() error {
 	if isUnsaved {
 		c.printLine("A program may have changes that are only on this box. Other boxes would run it without them.")
 		c.printLine("The changes stay in %s. To get them back, turn hosting on again and let the program run on this box.", StateDir)
+		c.printLine("If another box has run the program meanwhile, the changes then appear in its history as “Set aside”.")
 	}
 	user, err := c.lookUpUser()
 	if err != nil {
@@ -197,8 +198,8 @@ func (c *Config) turnHostingOff() error {
 	return os.Chown(c.rootedPath(StateDir), user.uid, user.gid)
 }
 
-// hasUnsavedPrograms reports whether the stopped box has kept the lease of a program, as it does when
-// the last save fails. It cannot tell while the box's files are locked.
+// hasUnsavedPrograms reports whether the stopped box has kept the run file of a program, as it does
+// while changes are unsaved. It cannot tell while the box's files are locked.
 func (c *Config) hasUnsavedPrograms() bool {
 	dir := filepath.Join(statedir.DataDir(c.rootedPath(StateDir)), statedir.ServicesDir)
 	runs, _ := statedir.Glob(filepath.Join(dir, "*"+statedir.SuffixServiceRun)) // the pattern is valid

@@ -86,6 +86,9 @@ func TestInstall_WarnsOfUnsavedProgramsOnlyIfTheLastSaveFails(t *testing.T) {
 		if !m.isMissing(HostingPath) || strings.Contains(m.out.String(), "only on this box") != c.warns {
 			t.Errorf("%s: said %s", name, &m.out)
 		}
+		if strings.Contains(m.out.String(), "Set aside") != c.warns {
+			t.Errorf("%s: the advice is %s", name, &m.out)
+		}
 	}
 }
 
