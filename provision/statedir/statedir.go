@@ -113,8 +113,8 @@ const (
 	// This suffix follows the segment number in the name of a file in [RaftLogDir].
 	SuffixLogSegment = ".seg"
 
-	// This suffix follows a service's ID in [ServicesDir]. The file exists until the box has saved the
-	// program's last changes and released its lease.
+	// This suffix follows a service's ID in [ServicesDir]. The file exists while the box holds the
+	// program's lease, or may have changes that it has neither saved nor set aside.
 	SuffixServiceRun = ".run"
 
 	// These suffixes follow a shard ID and a replica ID in the name of a file in [ShardsDir].

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,6 +21,7 @@ import (
 	"redhen/appliance/feature/services"
 	"redhen/appliance/feature/services/hosting"
 	"redhen/appliance/feature/services/hosting/hostingtest"
+	"redhen/appliance/feature/services/snapshot"
 	"redhen/appliance/health/status"
 	"redhen/board/container"
 	"redhen/provision/ident"
@@ -173,10 +175,6 @@ func TestHosted_KeepsTheLeaseWhileTheQuotaIsFull(t *testing.T) {
 	withHostedService(t, 2, func(t *testing.T, e hostedEnv) {
 		e.consent(e.mill, e.oak) // no quota limits Ada on her own box
 		time.Sleep(12 * time.Second)
-		setQuota := func(quotas map[ident.AccountID]int64) {
-			keeper := testkit.Value(e.mill.Circle().Account(e.mill.KeeperLogin)).ID
-			e.must(e.mill.Circle().UpdateBoxSettings(t.Context(), keeper, func(s *circlestate.BoxSettings) { s.AccountQuotas = quotas }))
-		}
 		wantStandby := func(after string, d time.Duration) {
 			t.Helper()
 			for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(time.Second) {
@@ -185,10 +183,7 @@ func TestHosted_KeepsTheLeaseWhileTheQuotaIsFull(t *testing.T) {
 				}
 			}
 		}
-		setQuota(map[ident.AccountID]int64{e.ada: 1})
-		e.write(e.mill, "post", "only here")
-		e.WaitUntil("a refused snapshot", time.Minute, func() bool { return e.status(e.mill).SaveProblem == hosting.ProblemQuota })
-		delaysUpdates := func(b *appliancetest.Box) bool { return appliancetest.Module[*services.Module](b).HasUnsavedData() }
+		e.writeUnsaved()
 		if !delaysUpdates(e.mill) || delaysUpdates(e.oak) {
 			t.Error("only the box with the unsaved changes must delay automatic updates")
 		}
@@ -206,9 +201,86 @@ func TestHosted_KeepsTheLeaseWhileTheQuotaIsFull(t *testing.T) {
 		if wantStandby("a second withdrawal", hosting.MaxUnsavedTime); !e.hasFault(e.oak, status.CodeServiceUnsaved) {
 			t.Error("the unsaved changes are not reported")
 		}
-		setQuota(nil)
+		e.setAdasQuota(0)
 		e.await(e.oak, hosting.StateRunning, "")
 		e.expect(e.oak, "post", "only here")
+	})
+}
+
+// setAdasQuota limits Ada's storage at all boxes but her own. Zero removes the limit.
+func (e hostedEnv) setAdasQuota(bytes int64) {
+	var quotas map[ident.AccountID]int64
+	if bytes != 0 {
+		quotas = map[ident.AccountID]int64{e.ada: bytes}
+	}
+	for _, box := range e.Boxes()[1:] {
+		keeper := testkit.Value(box.Circle().Account(box.KeeperLogin)).ID
+		e.must(box.Circle().UpdateBoxSettings(e.T.Context(), keeper, func(s *circlestate.BoxSettings) { s.AccountQuotas = quotas }))
+	}
+}
+
+// writeUnsaved makes a change that the program at mill cannot save.
+func (e hostedEnv) writeUnsaved() {
+	e.waitUntilSaved(e.mill)
+	e.setAdasQuota(1)
+	e.write(e.mill, "post", "only here")
+	e.WaitUntil("a refused snapshot", time.Minute, func() bool { return e.status(e.mill).SaveProblem == hosting.ProblemQuota })
+}
+
+func delaysUpdates(b *appliancetest.Box) bool {
+	return appliancetest.Module[*services.Module](b).HasUnsavedData()
+}
+
+func TestHosted_KeepsUnsavedChangesAfterATakeover(t *testing.T) {
+	withHostedService(t, 3, func(t *testing.T, e hostedEnv) {
+		e.consent(e.mill, e.oak)
+		e.writeUnsaved()
+		e.mill.Stop()
+		e.await(e.oak, hosting.StateRunning, "")
+		e.mill.Start()
+		e.WaitSettled()
+		e.await(e.mill, hosting.StateReady, "")
+		time.Sleep(time.Minute)
+		runFile := filepath.Join(e.mill.StateDir, statedir.ServicesDir, e.service.String()+statedir.SuffixServiceRun)
+		if err := os.Chtimes(runFile, time.Time{}, time.Now().AddDate(0, -2, 0)); err != nil { // it stands by for two months
+			t.Errorf("the installer would take an unsaved program for a saved one: %v", err)
+		}
+		e.must(programHostOf(e.mill).Withdraw(e.service))
+		time.Sleep(5 * time.Second)
+		if disks, _ := e.runtime(e.mill).Disks(); disks[e.service.String()+"-data"] == 0 {
+			t.Fatal("the only copy of the changes was deleted")
+		}
+
+		e.setAdasQuota(0)
+		e.write(e.oak, "post", "continued")
+		e.waitUntilSaved(e.oak)
+		e.must(e.tryConsent(e.mill))
+		e.await(e.mill, hosting.StateReady, "")
+		if !slices.ContainsFunc(e.history(e.mill), func(s snapshot.Info) bool { return s.IsSetAside }) {
+			t.Error("the changes were not set aside")
+		}
+		e.must(programHostOf(e.mill).Withdraw(e.service))
+		time.Sleep(5 * time.Second)
+		if disks, _ := e.runtime(e.mill).Disks(); len(disks) != 0 {
+			t.Errorf("a box without unsaved changes keeps the disks %v", disks)
+		}
+	})
+}
+
+func TestHosted_DelaysUpdatesOnlyWithAFault(t *testing.T) {
+	withHostedService(t, 2, func(t *testing.T, e hostedEnv) {
+		e.consent(e.mill)
+		e.writeUnsaved()
+		e.change(func(p *circlestate.Program) { p.IsStopped = true })
+		time.Sleep(hosting.MaxUnsavedTime + time.Minute)
+		if delays, hasFault := delaysUpdates(e.mill), e.hasFault(e.mill, status.CodeServiceUnsaved); !delays || !hasFault {
+			t.Errorf("a stopped program delays updates: %t, and is a fault: %t", delays, hasFault)
+		}
+		e.must(servicesOf(e.oak).Remove(t.Context(), e.ada, "notes"))
+		time.Sleep(5 * time.Second)
+		if delays, hasFault := delaysUpdates(e.mill), e.hasFault(e.mill, status.CodeServiceUnsaved); delays || hasFault {
+			t.Errorf("a removed program delays updates: %t, and is a fault: %t", delays, hasFault)
+		}
 	})
 }
 

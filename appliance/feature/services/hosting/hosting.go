@@ -207,7 +207,7 @@ func (h *Host) extendRetention() {
 	services, _ := h.cfg.Registry.List() // without the list, no disk is deleted
 	for _, s := range services {
 		run := h.cfg.runFile(s.ID)
-		if run.Current() == "" || time.Since(run.LastUsed()) < 24*time.Hour {
+		if !run.exists() || time.Since(run.LastUsed()) < 24*time.Hour {
 			continue
 		}
 		if h.cfg.Machine.Runtime.Check() != nil {
@@ -227,7 +227,7 @@ func (h *Host) removeUnusedDisks(targets map[ident.ShardID]target) {
 		}
 		err := h.cfg.Machine.Runtime.RemoveDisk(name)
 		if err == nil && isData {
-			err = errors.Join(run.End("", false), atomicfile.Remove(h.cfg.lastRunPath(id)))
+			err = errors.Join(run.remove(), atomicfile.Remove(h.cfg.lastRunPath(id)))
 		}
 		if err != nil {
 			h.cfg.Logger.Warn("cannot delete the disk of a service", "disk", name, "err", err)

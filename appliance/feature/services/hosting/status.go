@@ -193,7 +193,7 @@ func (h *Host) localStatus(_ context.Context, id ident.ShardID) (BoxStatus, erro
 		freeMiB += t.MemoryMiB
 		h.describeLastRun(&status, t)
 	}
-	if h.worker(id) == nil && h.cfg.runFile(id).Current() != "" {
+	if h.worker(id) == nil && h.cfg.runFile(id).exists() {
 		status.SaveProblem = status.Problem // the last run has not saved, and cannot continue
 	}
 	if status.Problem == ProblemIsolation && status.Detail == "" {
@@ -203,16 +203,25 @@ func (h *Host) localStatus(_ context.Context, id ident.ShardID) (BoxStatus, erro
 	return status, err
 }
 
-// HasUnsavedData reports whether the last snapshot of a program at this box has failed.
+// HasUnsavedData reports whether the last snapshot of a program at this box has failed. It leaves out
+// removed services, because no fault would tell the keeper why updates wait.
 func (h *Host) HasUnsavedData() bool {
 	h.mu.Lock()
 	workers := slices.Collect(maps.Values(h.workers))
 	h.mu.Unlock()
-	return slices.ContainsFunc(workers, func(w *worker) bool {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		return w.isUnsaved
-	})
+	return slices.ContainsFunc(workers, func(w *worker) bool { return w.hasFailedToSave() && h.isHosted(w.id) })
+}
+
+func (w *worker) hasFailedToSave() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.isUnsaved
+}
+
+// isHosted reports whether a service has a program and is not removed.
+func (h *Host) isHosted(id ident.ShardID) bool {
+	services, _ := h.cfg.Registry.List() // without the list, there is no fault either
+	return slices.ContainsFunc(services, func(s service.Service) bool { return s.ID == id && s.IsHosted() && s.DeletedAt.IsZero() })
 }
 
 func (h *Host) worker(id ident.ShardID) *worker {

@@ -5,10 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -20,10 +17,8 @@ import (
 	"redhen/appliance/feature/services/supervisor"
 	"redhen/appliance/feature/services/tunnel"
 	"redhen/board/container"
-	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
 	"redhen/provision/sleep"
-	"redhen/provision/statedir"
 )
 
 const (
@@ -55,6 +50,7 @@ type worker struct {
 	prepareAgain  chan struct{} // wakes standBy
 	circleChanged chan struct{} // makes the running program's settings be compared
 	runner        Runner
+	runs          *runs
 	// lastFailureIsFolder says that the last start to fail could not fill a new data folder. It stays set
 	// during the next start, because the reply to the report of that failure can still arrive then.
 	lastFailureIsFolder atomic.Bool
@@ -84,6 +80,7 @@ func newWorker(shutdown context.Context, cfg *Config, t target, output *logBuffe
 		status: BoxStatus{State: StatePreparing}, needsInit: map[string]bool{},
 	}
 	w.copy = workingCopy{cfg: cfg, id: w.id, store: cfg.Store(w.id), images: newImageCache(cfg, w.id)}
+	w.runs = &runs{runFile: cfg.runFile(w.id)}
 	w.ctx, w.stop = context.WithCancel(shutdown)
 	w.target.Store(&t)
 	return w
@@ -100,7 +97,7 @@ func (w *worker) setTarget(t target) {
 // run hosts the service until the worker is stopped.
 func (w *worker) run() {
 	start := time.Now()
-	s := &supervisor.Supervisor{Call: w.call, Execute: w.execute, Runs: w.cfg.runFile(w.id), Logger: w.log}
+	s := &supervisor.Supervisor{Call: w.call, Execute: w.execute, Runs: w.runs, Logger: w.log}
 	if w.task != nil {
 		s.Execute = w.executeTask
 	}
@@ -119,8 +116,21 @@ func (w *worker) run() {
 		}
 	}
 	standby.Wait()
+	w.recordUnsavedChanges()
+	w.runs.touch()
 	if err := errors.Join(w.copy.closeData(), w.copy.images.close()); err != nil {
 		w.log.Warn("cannot unmount the disks of the service", "err", err)
+	}
+}
+
+// recordUnsavedChanges makes the run file agree with the working copy. The caller holds copyLock, or
+// is the only user of the working copy.
+func (w *worker) recordUnsavedChanges() {
+	if w.copy.replica == nil {
+		return // the disk is not open, so its state is unknown
+	}
+	if err := w.runs.setUnsaved(w.copy.replica.IsDirty()); err != nil {
+		w.log.Warn("cannot record whether the service has unsaved changes", "err", err)
 	}
 }
 
@@ -132,7 +142,7 @@ func (w *worker) waitForDisk(err error) {
 		if sleep.For(w.ctx, catchUpInterval) != nil {
 			return
 		}
-		err = w.cfg.runFile(w.id).checkWritable()
+		err = w.runs.checkWritable()
 	}
 	w.update(func() { w.diskErr = nil })
 }
@@ -147,6 +157,7 @@ func (w *worker) standBy() {
 	for failureDelay := minPrepareDelay; w.ctx.Err() == nil; {
 		w.copyLock <- struct{}{}
 		err := w.prepare(objects.WithoutBackupReads(w.ctx), *w.target.Load())
+		w.recordUnsavedChanges()
 		<-w.copyLock
 		delay := min(failureDelay, maxPrepareDelay)
 		if p := problemOf(err, ""); err == nil || p == ProblemInBackup {
@@ -260,57 +271,4 @@ func (w *worker) currentStatus() BoxStatus {
 		status.State = StatePreparing
 	}
 	return status
-}
-
-// runFile is the path of the file that holds the ID of a run that has not released the lease. It
-// lets the run continue after a power cut, even while the other houses are unreachable.
-type runFile string
-
-func (c *Config) servicesDir() string { return filepath.Join(c.DataDir, statedir.ServicesDir) }
-
-func (c *Config) runFile(id ident.ShardID) runFile {
-	return runFile(filepath.Join(c.servicesDir(), id.String()+statedir.SuffixServiceRun))
-}
-
-func (f runFile) Current() string {
-	id, _ := atomicfile.Read(string(f), 64) // without it, the box waits for the lease like any other
-	if len(id) < 16 {
-		return ""
-	}
-	return string(id)
-}
-
-func (f runFile) Begin(id string) error {
-	if f.Current() == id { // needs no room on a full disk
-		return os.Chtimes(string(f), time.Time{}, time.Now())
-	}
-	return atomicfile.Replace(string(f), []byte(id))
-}
-
-// checkWritable returns an error if a new run could not begin. It leaves a current run alone.
-func (f runFile) checkWritable() error {
-	if f.Current() != "" {
-		return nil
-	}
-	if err := f.Begin("test"); err != nil { // too short to count as a run after a power cut
-		return err
-	}
-	return f.End("", false)
-}
-
-// touch makes unsavedRetention begin now. If that fails, it keeps its earlier beginning.
-func (f runFile) touch() { _ = os.Chtimes(string(f), time.Time{}, time.Now()) }
-
-func (f runFile) End(string, bool) error { return atomicfile.Remove(string(f)) }
-
-func (f runFile) Prune() error { return nil }
-
-func (f runFile) LastUsed() time.Time {
-	info, err := os.Stat(string(f))
-	if errors.Is(err, fs.ErrNotExist) {
-		return time.Time{}
-	} else if err != nil {
-		return time.Now()
-	}
-	return info.ModTime()
 }

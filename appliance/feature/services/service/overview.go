@@ -155,8 +155,11 @@ func (c Console) Overview(ctx context.Context, s Service) (o Overview, _ error) 
 	}
 	var connected []lease.RunnerStatus
 	var holder lease.RunnerStatus
-	if o.isExpectedToRun = len(runners) > 0 || s.IsHosted() && !s.Program.IsStopped; o.isExpectedToRun {
+	o.isExpectedToRun = len(runners) > 0 || s.IsHosted() && !s.Program.IsStopped
+	if o.isExpectedToRun || s.IsHosted() { // a box may still try to save the last changes of a stopped program
 		connected = c.ConnectedRunners(ctx, s.ID)
+	}
+	if o.isExpectedToRun {
 		holder.Box, holder.RunnerID = lease.Holder(ctx, c.Bucket(s.ID))
 	}
 	if o.isExpectedToRun && s.IsHosted() && len(connected) == 0 { // a new program first waits for consent
