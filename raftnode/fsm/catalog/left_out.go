@@ -25,6 +25,10 @@ const (
 // maxRemovedDirsPerName is how many removed directories of one name are searched, latest first.
 const maxRemovedDirsPerName = 8
 
+// maxUpgradeTrashRows is how many rows of the trash, latest first, the write that upgrades a space to
+// format level 6 reads. It is part of the state machine's rules.
+const maxUpgradeTrashRows = 20_000
+
 // removedDirsPrefix returns the prefix of the rows for the directories that were removed from dir under
 // a name. The name is hashed, so that it does not outlast a permanent deletion.
 func removedDirsPrefix(dir NodeID, name string) []byte {
@@ -40,6 +44,27 @@ func (t *writeTxn) recordRemovedDir(e Entry, removedAt int64) {
 	key := binary.BigEndian.AppendUint64(removedDirsPrefix(e.Dir, e.Name), ^uint64(removedAt))
 	t.tx.Put(key, e.Node[:])
 	t.scheduleExpiry(removedAt+RetentionPeriod, key)
+}
+
+// recordEarlierRemovedDirs calls recordRemovedDir for the directories that went to the trash below
+// format level 6.
+func (t *writeTxn) recordEarlierRemovedDirs() {
+	var dirs []TrashEntry
+	scanned := 0
+	for key, value := range t.tx.Scan([]byte{tableTrash}, nil) {
+		var row TrashEntry
+		decode(key, value, &row)
+		if row.Entry.IsDir {
+			dirs = append(dirs, row)
+		}
+		scanned++
+		if scanned == maxUpgradeTrashRows {
+			break
+		}
+	}
+	for _, row := range dirs {
+		t.recordRemovedDir(row.Entry, row.RemovedAt)
+	}
 }
 
 // findRemovedDir returns the directory in the trash that was last at the path names below dir, and that

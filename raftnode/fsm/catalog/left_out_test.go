@@ -121,3 +121,19 @@ func TestLeftOut_EndsWithTheOwnersDecision(t *testing.T) {
 		}
 	}
 }
+
+func TestLeftOut_CoversADirectoryRemovedBeforeTheUpgrade(t *testing.T) {
+	for _, removed := range []string{"a/scans", "a"} {
+		s := newScansSpace(t, 5, func(s *testSpace) { s.switchOff("a/scans", []byte("1")) })
+		s.remove(removed)
+		s.level = 6
+		if removed == "a" {
+			s.mkdir("a")
+		}
+		s.mkdir("a/scans")
+		if !s.isSwitchedOff("a/scans") || s.isSwitchedOff("a") {
+			t.Errorf("after the removal of %s at level 5, a/scans must be the only directory that is left out", removed)
+		}
+		checkInvariants(t, s.view())
+	}
+}

@@ -145,8 +145,12 @@ func (t *writeTxn) upgradeLevel(index uint64) {
 	if !t.isLevel4() && t.w.FormatLevel >= 4 {
 		t.upgradeToLevel4()
 	}
-	if t.w.FormatLevel >= 5 {
-		t.meta.FormatLevel = max(t.meta.FormatLevel, t.w.FormatLevel) // these upgrades convert no data either
+	if !t.isLevel5() && t.w.FormatLevel >= 5 {
+		t.meta.FormatLevel = 5 // this upgrade converts no data either
+	}
+	if !t.isLevel6() && t.w.FormatLevel >= 6 {
+		t.meta.FormatLevel = 6
+		t.recordEarlierRemovedDirs()
 	}
 }
 
