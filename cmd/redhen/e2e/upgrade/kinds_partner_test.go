@@ -16,8 +16,9 @@ import (
 // backupPartner is a circle with one box, which stores the backups of another circle.
 type backupPartner struct {
 	*testCircle
-	sender     *encryptedCircle
-	backupCode string // of the sender
+	sender      *encryptedCircle
+	backupCode  string // of the sender
+	storedBytes int64  // after the last call of backUpAtEachBox
 }
 
 // pairWithPartner makes the only box of another circle store the backups of c.
@@ -101,8 +102,8 @@ func (p *backupPartner) listAt(box int) (backupapi.BackupTarget, error) {
 }
 
 // backUpAtEachBox has one box of the sender after the other make a backup, and checks that each is
-// whole and has arrived.
-func (p *backupPartner) backUpAtEachBox() {
+// whole and has arrived. It returns how much they have sent together.
+func (p *backupPartner) backUpAtEachBox() (sentBytes int64) {
 	p.t.Helper()
 	for box := range p.sender.boxes {
 		began := time.Now().Truncate(time.Second)
@@ -121,6 +122,25 @@ func (p *backupPartner) backUpAtEachBox() {
 			p.t.Fatalf("after a backup at %v, box %d has %+v, and the partner has %+v", began, box, target, p.stored())
 		}
 		p.t.Logf("%s: box %d has sent %d bytes for a backup of %d", time.Now().Format(time.TimeOnly), box, target.UploadedBytes, target.Bytes)
+		sentBytes += target.UploadedBytes
+	}
+	p.storedBytes = p.stored().Bytes
+	return sentBytes
+}
+
+// maxIncrementBytes is far below the size of the laptop's video, and above that of one keeper's samples.
+const maxIncrementBytes = laptopVideoBytes / 2
+
+// checkSendsOnlyChanges is like backUpAtEachBox for a circle in which little has changed. The partner's
+// total also reveals what automatic backups have sent since the previous call.
+func (p *backupPartner) checkSendsOnlyChanges() {
+	p.t.Helper()
+	before := p.storedBytes
+	sent := p.backUpAtEachBox()
+	grown := p.storedBytes - before
+	p.t.Logf("the partner stores %d bytes, of which %d are new", p.storedBytes, grown)
+	if before < laptopVideoBytes || max(sent, grown) > maxIncrementBytes {
+		p.t.Errorf("the boxes have sent %d bytes, and the partner's %d bytes have grown by %d", sent, before, grown)
 	}
 }
 

@@ -22,13 +22,16 @@ import (
 	"redhen/raftnode/fsm/datakind"
 )
 
-// The previous release creates an encrypted circle with every kind of data that it knows, a hosted
-// program and a backup partner. The boxes are updated one at a time, each while it runs the program.
-// All houses then burn, and a blank box restores the circle from the partner, which was never updated.
+// The previous release creates an encrypted circle with every kind of data that it knows, a program
+// from a compose file, synced devices and a backup partner. The boxes are updated one at a time, each
+// while it runs the program. Neither the devices nor the backups may transfer anything again. All houses
+// then burn, and a blank box restores the circle from the partner, which was never updated.
 func TestPreviousRelease_CircleUpdatesAndRestoresFromOldPartner(t *testing.T) {
-	testtier.RequireTool(t, "crun")
+	for _, tool := range []string{"crun", "nextcloudcmd", "vdirsyncer", "python3"} {
+		testtier.RequireTool(t, tool)
+	}
 	old, current := buildAtCommit(t, previousReleaseCommit, "redhen"), buildCurrent(t, "")
-	image := buildNotesImage(t)
+	image := buildProbeImage(t)
 	if !enterOwnNetwork(t) {
 		return
 	}
@@ -38,15 +41,26 @@ func TestPreviousRelease_CircleUpdatesAndRestoresFromOldPartner(t *testing.T) {
 	notes := owner.installNotes(image)
 	owner.createEach(notes.samples())
 	owner.createEach(owner.circleSamples())
+	owner.createEach(owner.sharingSamples())
 	owner.createEach([]sampleRecipe{
 		{datakind.DeviceSettings, owner.createDeviceSettings},
 		{datakind.Backups, partner.readCodeAndTarget},
 	})
 	c.checkHasEveryKindExcept()
+	checkUploadAgain := owner.deleteLeftOutFolder()
+	checkRewinds := owner.damageFolder()
+	checkGoesBack := notes.createHistory()
+	devices := c.connectDevices(2)
 	c.verifySamples()
 	partner.backUpAtEachBox()
 
-	c.updateEachBox(current, notes, partner)
+	c.updateEachBox(current, notes, partner, devices)
+	devices.checkUnaffectedBy(0, func() { c.verifySamples() }) // by now, the spaces have reached the new level too
+	checkUploadAgain()
+	checkRewinds()
+	checkGoesBack()
+	c.verifySamples()
+	partner.checkSendsOnlyChanges()
 	partner.checkExtracts(current)
 	video := make([]byte, 48<<20)
 	rand.Read(video)
@@ -67,7 +81,8 @@ func TestPreviousRelease_CircleUpdatesAndRestoresFromOldPartner(t *testing.T) {
 	notes.moveTo(0)
 	notes.write(0, "after the restore")
 	c.verifySamples()
-	partner.backUpAtEachBox()
+	partner.checkSendsOnlyChanges()
+	devices.laptop.catchUp(0)
 
 	// The restored box must no longer need the partner.
 	boxproc.StopAll(partner.boxes...)
@@ -86,9 +101,9 @@ func TestPreviousRelease_CircleUpdatesAndRestoresFromOldPartner(t *testing.T) {
 }
 
 // updateEachBox updates one box after the other, each while it runs the program. After each update,
-// it checks all data at every box, and has every box make a backup. The keepers of the first two boxes
-// add samples, one while the circle has both releases and one at the new format level.
-func (c *encryptedCircle) updateEachBox(program string, notes *notesProgram, partner *backupPartner) {
+// it checks the devices and all data at every box, and has every box make a backup. The keepers of the
+// first two boxes add samples, one while the circle has both releases and one at the new format level.
+func (c *encryptedCircle) updateEachBox(program string, notes *notesProgram, partner *backupPartner, devices *userDevices) {
 	for i := range c.boxes {
 		notes.moveTo(i)
 		// The first box has no standby, so the new release continues on the disk that the old one has left.
@@ -96,20 +111,24 @@ func (c *encryptedCircle) updateEachBox(program string, notes *notesProgram, par
 			notes.allow(standby)
 		}
 		notes.write(i, fmt.Sprint("before the update of box ", i))
-		c.updateBox(i, program)
+		level := uint64(previousReleaseLevel)
+		if i == len(c.boxes)-1 {
+			level = layout.FormatLevel
+		}
+		devices.checkUnaffectedBy(i, func() {
+			c.updateBox(i, program)
+			c.waitForLevel(level, c.boxes...)
+		})
 		notes.waitForState(i, "ready", "running")
 		notes.write(i, fmt.Sprint("after the update of box ", i))
-		level := uint64(previousReleaseLevel)
 		switch i {
 		case 0:
 			c.createSamples(0, 0)
 		case len(c.boxes) - 1:
-			level = layout.FormatLevel
-			c.waitForLevel(level, c.boxes...)
 			c.createSamples(1, 1)
 		}
 		c.verifyCircle(level)
-		partner.backUpAtEachBox()
+		partner.checkSendsOnlyChanges()
 	}
 }
 

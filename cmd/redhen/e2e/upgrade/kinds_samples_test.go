@@ -62,6 +62,8 @@ type sampleOwner struct {
 
 	photo, albumSpace, linkPage, linkKey string // from earlier samples
 	deletedText                          string
+	sharedFolderPath, libraryPage        string // as the friend finds them
+	photoCount                           int
 	mail                                 *mailServer
 }
 
@@ -305,7 +307,8 @@ func (o *sampleOwner) shareFolder() verifyFunc {
 	o.must(o.browser.post(o.box, "/share", append(fields, o.otherUserFields()...)...))
 	member := o.circle.newApp(o.friend, password)
 	listing := member.send(o.box, "PROPFIND", "/remote.php/dav/files/"+o.friend+"/", "", "Depth", "1")
-	return member.finds(o.find(listing, `href>([^<]+/`+folder+`[^<]*/)<`)+"soup.txt", o.text)
+	o.sharedFolderPath = o.find(listing, `href>([^<]+/`+folder+`[^<]*/)<`)
+	return member.finds(o.sharedFolderPath+"soup.txt", o.text)
 }
 
 // shareLibrary makes every other user a partner, one of whom finds the owner's photo.
@@ -329,6 +332,7 @@ func (o *sampleOwner) shareLibrary() verifyFunc {
 	after := o.must(partner.get(o.box, "/photos/partner"))
 	for _, link := range regexp.MustCompile(`/photos\?with=[^"&]+`).FindAllString(after, -1) {
 		if !strings.Contains(before, link) {
+			o.libraryPage = link
 			return verifyBoth(resumeAfterRestore, partner.finds(link, "photo.jpg"))
 		}
 	}
