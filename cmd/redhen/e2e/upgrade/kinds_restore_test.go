@@ -65,6 +65,7 @@ func TestPreviousRelease_CircleUpdatesAndRestoresFromOldPartner(t *testing.T) {
 	video := make([]byte, 48<<20)
 	rand.Read(video)
 	hasVideo := owner.put(owner.app, owner.davPath("video.mp4"), string(video))
+	devices.laptop.sync(0)
 	c.waitUntilSafe(len(c.boxes))
 	partner.backUpAtEachBox()
 

@@ -578,7 +578,10 @@ func (o *sampleOwner) createMailServer() verifyFunc {
 	return func(box int) error {
 		before := len(s.messages())
 		if r := o.browser.post(box, "/me/tell/try"); len(s.messages()) == before {
-			return fmt.Errorf("no message arrived: %v %s", r.err, r.summary())
+			// Repeated attempts reach the limit on test emails, which would hide the first reason.
+			err := fmt.Errorf("no message arrived: %v %s", r.err, r.summary())
+			o.circle.t.Logf("%s: box %d: %v", time.Now().Format(time.TimeOnly), box, err)
+			return err
 		}
 		return nil
 	}
