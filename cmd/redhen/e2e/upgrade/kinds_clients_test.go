@@ -90,6 +90,16 @@ func (c *encryptedCircle) newApp(login, secret string) visitor {
 	return v
 }
 
+// newDialer returns a dialer for the host and port of a URL. A box forwards a client's connections to
+// the box that has last served that client's IP address. Visits to a program therefore come from another
+// address, or the box that runs the program would answer all later requests.
+func newDialer(address string) *net.Dialer {
+	if address == publicname.CircleDomain+":443" {
+		return &net.Dialer{}
+	}
+	return &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 2, 1)}}
+}
+
 // send sends a request to a box. The target is a URL, or a path at the circle's public name.
 func (v visitor) send(box int, method, target, body string, header ...string) reply {
 	if strings.HasPrefix(target, "/") {
@@ -107,8 +117,8 @@ func (v visitor) send(box int, method, target, body string, header ...string) re
 	}
 	resp, err := (&http.Client{Jar: v.jar, Timeout: time.Minute, Transport: &http.Transport{
 		TLSClientConfig: &tls.Config{RootCAs: v.roots}, DisableKeepAlives: true,
-		DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, network, boxIP(box)+":443")
+		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+			return newDialer(address).DialContext(ctx, network, boxIP(box)+":443")
 		},
 	}}).Do(req)
 	if err != nil {
