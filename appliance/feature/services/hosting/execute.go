@@ -58,9 +58,8 @@ func (e *execution) execute(stop, kill context.Context, g supervisor.Grant) erro
 	if err := e.restore(stop); err != nil {
 		return err
 	}
-	saving, cancel := context.WithCancel(kill)
+	saving, cancel := w.limitByShutdown(kill)
 	defer cancel()
-	defer context.AfterFunc(w.shutdown, func() { time.AfterFunc(StopTimeout+shutdownSaveTimeout, cancel) })()
 	err := e.run(stop, saving, g)
 	w.isStarting.Store(false)
 	isRequested := errors.Is(err, supervisor.ErrRestart) || stop.Err() != nil || kill.Err() != nil

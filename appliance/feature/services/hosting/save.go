@@ -71,6 +71,49 @@ func (e *execution) saveLast(ctx context.Context) {
 	}
 }
 
+// saveStopped saves the changes that an earlier worker has left of a stopped program, and then stops
+// the worker. restoreErr is the result of [execution.restore]. If saveStopped returns an error, the
+// supervisor keeps the lease and starts the task again.
+func (e *execution) saveStopped(stop, kill context.Context, restoreErr error) error {
+	saving, cancel := e.limitByShutdown(kill)
+	defer cancel()
+	err := restoreErr
+	if err == nil {
+		err = e.saveUntilStored(stop, saving)
+	}
+	if e.copy.replica == nil || e.copy.replica.IsDirty() {
+		return err
+	}
+	e.update(func() { e.isUnsaved = false }) // the changes may have been set aside instead
+	e.stop()
+	return nil
+}
+
+// saveUntilStored saves a program that does not run, and tries again until stop is done or another run
+// has continued the history.
+func (e *execution) saveUntilStored(stop, saving context.Context) error {
+	for {
+		_, err := e.save(saving, nil)
+		if err == nil || isHistoryTaken(err) || saving.Err() != nil {
+			return err
+		}
+		if sleep.For(stop, snapshot.NextInterval(snapshot.Result{})) != nil {
+			e.saveLast(saving)
+			return nil
+		}
+	}
+}
+
+// limitByShutdown returns a context for saving that ends early enough for the box to shut down.
+func (w *worker) limitByShutdown(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	stopWatching := context.AfterFunc(w.shutdown, func() { time.AfterFunc(StopTimeout+shutdownSaveTimeout, cancel) })
+	return ctx, func() {
+		stopWatching()
+		cancel()
+	}
+}
+
 // save stores one snapshot and updates the status. pauser is nil if the program has ended.
 func (e *execution) save(ctx context.Context, pauser *snapshot.Pauser) (snapshot.Result, error) {
 	start := time.Now()

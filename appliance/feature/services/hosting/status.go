@@ -185,6 +185,9 @@ func (h *Host) localStatus(_ context.Context, id ident.ShardID) (BoxStatus, erro
 		status = w.currentStatus()
 	case t.Service.Program.IsStopped:
 		status.State = StateStopped
+		if w != nil && w.hasChangesToSave() {
+			status.SaveProblem = w.saveProblem()
+		}
 	}
 	if isAllowed {
 		status.Allowed, status.NeedsConsent = t.Limits, t.Limits != LimitsOf(t.Service)
@@ -216,6 +219,27 @@ func (w *worker) hasFailedToSave() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.isUnsaved
+}
+
+// hasChangesToSave reports whether the worker's task is to save changes, and those are still there.
+func (w *worker) hasChangesToSave() bool { return w.task.isSaving() && w.runs.exists() }
+
+// isSaveOverdue reports whether changes have been unsaved for MaxUnsavedTime.
+func (w *worker) isSaveOverdue() bool {
+	if w.hasChangesToSave() && time.Since(w.started) >= MaxUnsavedTime { // it may not even get to try
+		return true
+	}
+	return w.currentStatus().SavedAgo >= MaxUnsavedTime
+}
+
+// saveProblem returns what holds up a worker whose task is to save changes, or "".
+func (w *worker) saveProblem() Problem {
+	status := w.currentStatus()
+	problem := cmp.Or(status.SaveProblem, status.Problem)
+	if problem == "" && w.isSaveOverdue() {
+		return ProblemNotSaved
+	}
+	return problem
 }
 
 // isHosted reports whether a service has a program and is not removed.

@@ -18,9 +18,12 @@ var ErrNotSaved = errors.New("the changes of the command are not saved")
 // task is what a worker does once with the lease and the working copy, instead of running the program.
 // The worker first carries out pending changes of the settings, and afterwards saves the data.
 type task struct {
-	// command is nil for a task that only fills the new data folders of a stopped program.
+	// command is nil for a task that only fills the new data folders of a stopped program, or saves it.
 	command  func(ctx context.Context, e *execution, g supervisor.Grant) error
 	settings []byte // for which a task without a command was created
+	// savesChanges marks the task that saves what an earlier worker has left unsaved. Unlike the other
+	// tasks, it tries until it succeeds.
+	savesChanges bool
 
 	started, done chan struct{}
 	err           error // set before done is closed
@@ -43,9 +46,18 @@ func (h *Host) plan(t target) (isWanted bool, _ *task) {
 		return !current.isDone, current
 	case h.pauses[id] > 0:
 		return false, nil
-	case t.shouldRun() || !h.cfg.readLastRun(id).hasFilesFor(t.Service.Program):
+	case t.shouldRun():
 		delete(h.tasks, id)
-		return t.shouldRun(), nil
+		return true, nil
+	case current.isSaving() && !current.isDone && h.cfg.runFile(id).exists():
+		return true, current // also after a change of the settings
+	case h.workers[id] == nil && h.cfg.runFile(id).exists():
+		current = newTask()
+		current.savesChanges = true
+		h.tasks[id] = current
+	case !h.cfg.readLastRun(id).hasFilesFor(t.Service.Program):
+		delete(h.tasks, id)
+		return false, nil
 	case current == nil || !slices.Equal(current.settings, t.encodeProgram()): // one attempt for each change
 		current = newTask()
 		current.settings = t.encodeProgram()
@@ -91,6 +103,9 @@ func (h *Host) replaceTask(id ident.ShardID, old, next *task) bool {
 	return true
 }
 
+// isSaving reports whether t is a task with savesChanges. t may be nil.
+func (t *task) isSaving() bool { return t != nil && t.savesChanges }
+
 // finish must be called with Host.mu held, after the task's worker has ended. t may be nil.
 func (t *task) finish() {
 	if t != nil && !t.isDone {
@@ -107,6 +122,9 @@ func (w *worker) executeTask(stop, kill context.Context, g supervisor.Grant) err
 	err := e.restore(stop)
 	if errors.Is(err, supervisor.ErrRestart) {
 		return err
+	}
+	if w.task.savesChanges {
+		return e.saveStopped(stop, kill, err)
 	}
 	defer w.stop()
 	close(w.task.started)

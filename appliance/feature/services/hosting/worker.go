@@ -39,6 +39,7 @@ type worker struct {
 	ctx      context.Context // also done when the box no longer hosts the service
 	stop     context.CancelFunc
 	lockout  uint64 // Config.LastLockout when the worker started
+	started  time.Time
 	output   *logBuffer
 	log      *slog.Logger
 	task     *task                             // nil unless the worker does that instead of running the program
@@ -79,6 +80,7 @@ func newWorker(shutdown context.Context, cfg *Config, t target, output *logBuffe
 		prepareAgain: make(chan struct{}, 1), circleChanged: make(chan struct{}, 1), copyLock: make(chan struct{}, 1),
 		status: BoxStatus{State: StatePreparing}, needsInit: map[string]bool{},
 	}
+	w.started = time.Now()
 	w.copy = workingCopy{cfg: cfg, id: w.id, store: cfg.Store(w.id), images: newImageCache(cfg, w.id)}
 	w.runs = &runs{runFile: cfg.runFile(w.id)}
 	w.ctx, w.stop = context.WithCancel(shutdown)
@@ -96,15 +98,14 @@ func (w *worker) setTarget(t target) {
 
 // run hosts the service until the worker is stopped.
 func (w *worker) run() {
-	start := time.Now()
 	s := &supervisor.Supervisor{Call: w.call, Execute: w.execute, Runs: w.runs, Logger: w.log}
 	if w.task != nil {
 		s.Execute = w.executeTask
 	}
-	s.Uptime = func() time.Duration { return time.Since(start) } // a box is never suspended
+	s.Uptime = func() time.Duration { return time.Since(w.started) } // a box is never suspended
 	w.runner = w.cfg.Attach(Attachment{
 		Service: func() service.Service { return w.target.Load().Service }, Dial: s.DialProgram,
-		IsUnsaved: func() bool { return w.currentStatus().SavedAgo >= MaxUnsavedTime },
+		IsUnsaved: w.isSaveOverdue,
 	})
 	defer w.runner.Close()
 	var standby sync.WaitGroup
