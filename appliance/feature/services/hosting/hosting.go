@@ -10,7 +10,6 @@ package hosting
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"net"
 	"net/http"
@@ -24,7 +23,6 @@ import (
 	"redhen/appliance/feature/services/tunnel"
 	"redhen/appliance/public/peerhttp"
 	"redhen/board/container"
-	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/sleep"
@@ -88,6 +86,8 @@ type Host struct {
 	wake chan struct{} // makes Run compare the workers with the consents
 
 	commands slots.Counter[ident.ShardID]
+
+	lastTargets map[ident.ShardID]target // at the last call of removeUnusedDisks; used only by Run
 
 	mu       sync.Mutex
 	consents []consent // the oldest first
@@ -195,42 +195,4 @@ func (h *Host) startWorker(ctx context.Context, workers *sync.WaitGroup, t targe
 		task.finish()
 		sleep.Wake(h.wake) // the service may have been started again meanwhile
 	})
-}
-
-// unsavedRetention is how long a box keeps the disk of a run that could not save its last changes,
-// after it has stopped hosting the service.
-const unsavedRetention = 30 * 24 * time.Hour
-
-// extendRetention makes unsavedRetention begin again while the box cannot run programs, because nobody
-// can save the changes meanwhile. It writes at most once a day for each service that still exists.
-func (h *Host) extendRetention() {
-	services, _ := h.cfg.Registry.List() // without the list, no disk is deleted
-	for _, s := range services {
-		run := h.cfg.runFile(s.ID)
-		if !run.exists() || time.Since(run.LastUsed()) < 24*time.Hour {
-			continue
-		}
-		if h.cfg.Machine.Runtime.Check() != nil {
-			run.touch()
-		}
-	}
-}
-
-func (h *Host) removeUnusedDisks(targets map[ident.ShardID]target) {
-	h.extendRetention()
-	disks, _ := h.cfg.Machine.Runtime.Disks() // the next call tries again
-	for name := range disks {
-		id, isData := parseDiskName(name)
-		run := h.cfg.runFile(id)
-		if _, ok := targets[id]; ok || h.worker(id) != nil || isData && time.Since(run.LastUsed()) < unsavedRetention {
-			continue
-		}
-		err := h.cfg.Machine.Runtime.RemoveDisk(name)
-		if err == nil && isData {
-			err = errors.Join(run.remove(), atomicfile.Remove(h.cfg.lastRunPath(id)))
-		}
-		if err != nil {
-			h.cfg.Logger.Warn("cannot delete the disk of a service", "disk", name, "err", err)
-		}
-	}
 }
