@@ -166,20 +166,20 @@ func (u *Updater) InstallLatest(ctx context.Context) (layout.ReleaseInfo, error)
 	if err != nil {
 		return layout.ReleaseInfo{}, err
 	}
-	return u.installFromIndex(ctx, x, ReleaseOffer{})
+	return u.installFromIndex(ctx, x, installOptions{})
 }
 
-// installFromIndex installs the release of the index x. If want is the offer of a peer, the index
-// must name that release.
-func (u *Updater) installFromIndex(ctx context.Context, x releaseindex.Index, want ReleaseOffer) (layout.ReleaseInfo, error) {
-	switch {
+// installFromIndex installs the release of the index x. If a peer has announced a release, the
+// index must name that release.
+func (u *Updater) installFromIndex(ctx context.Context, x releaseindex.Index, opts installOptions) (layout.ReleaseInfo, error) {
+	switch want := opts.announced; {
 	case x.ReleaseNumber <= u.cfg.RunningRelease.ReleaseNumber:
 		return layout.ReleaseInfo{}, ErrAlreadyInstalled
 	case want.ReleaseNumber != 0 && want.ReleaseNumber != x.ReleaseNumber:
 		return layout.ReleaseInfo{}, ErrUnexpectedRelease
 	}
-	want.ReleaseNumber = x.ReleaseNumber
-	return u.installFromURL(ctx, x.UpdateURLs[u.cfg.RunningRelease.Board], want)
+	opts.announced.ReleaseNumber = x.ReleaseNumber
+	return u.installFromURL(ctx, x.UpdateURLs[u.cfg.RunningRelease.Board], opts)
 }
 
 // followIndex checks the index if that is due, and installs its release if the keeper has chosen
@@ -209,19 +209,22 @@ func (u *Updater) followIndex(ctx context.Context, f AutoUpdateConfig, otherBoar
 	}
 	if s.Available(time.Now()) != "" && (s.IsUnattended || otherBoard.ReleaseNumber != 0) && u.mayInstallUnasked(f) &&
 		!u.store.loadState().isInBackoff(s.LatestNumber, f.Now()) && time.Since(s.InstallTriedAt).Abs() >= checkInterval {
-		u.installUnattended(ctx, otherBoard)
+		u.installUnattended(ctx, installOptions{announced: otherBoard, mustAwaitSave: f.mustAwaitSave})
 	}
 }
 
 // installUnattended installs the release of the index. After a failure, the next attempt waits for
-// a day, unless the box only had to wait for its turn.
-func (u *Updater) installUnattended(ctx context.Context, want ReleaseOffer) {
+// a day, unless the box only had to wait.
+func (u *Updater) installUnattended(ctx context.Context, opts installOptions) {
 	x, err := u.check(ctx)
 	if err == nil && !releaseindex.IsPreRelease(x.ReleaseName) { // the index may have changed since the last check
-		_, err = u.installFromIndex(ctx, x, want)
+		_, err = u.installFromIndex(ctx, x, opts)
 	}
-	if err == nil || ctx.Err() != nil || errors.Is(err, ErrOtherBoxUpdating) || errors.Is(err, ErrInstallInProgress) {
+	if err == nil || ctx.Err() != nil {
 		return
+	}
+	if errors.Is(err, ErrOtherBoxUpdating) || errors.Is(err, ErrInstallInProgress) || errors.Is(err, errUnsavedData) {
+		return // the next poll tries again
 	}
 	storeErr := u.changeCheckState(func(s *CheckState) { s.InstallTriedAt, s.InstallMessageKey = time.Now(), MessageKey(err) })
 	u.cfg.Logger.Warn("cannot install update from the release index", "err", errors.Join(err, storeErr))

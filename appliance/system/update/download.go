@@ -14,10 +14,10 @@ import (
 // InstallFromURL downloads and installs the update file at a URL. Trust depends only on the file's
 // signature, not on the server.
 func (u *Updater) InstallFromURL(ctx context.Context, address string) (layout.ReleaseInfo, error) {
-	return u.installFromURL(ctx, address, ReleaseOffer{})
+	return u.installFromURL(ctx, address, installOptions{})
 }
 
-func (u *Updater) installFromURL(ctx context.Context, address string, announced ReleaseOffer) (layout.ReleaseInfo, error) {
+func (u *Updater) installFromURL(ctx context.Context, address string, opts installOptions) (layout.ReleaseInfo, error) {
 	ctx, cancel := context.WithTimeout(ctx, releaseTransferTimeout)
 	defer cancel()
 	body, err := u.download(ctx, address)
@@ -25,7 +25,7 @@ func (u *Updater) installFromURL(ctx context.Context, address string, announced 
 		return layout.ReleaseInfo{}, fmt.Errorf("%w: %w", ErrDownloadFailed, err)
 	}
 	defer body.Close()
-	return u.install(ctx, io.LimitReader(body, MaxUpdateFileSize), announced)
+	return u.install(ctx, io.LimitReader(body, MaxUpdateFileSize), opts)
 }
 
 // stallTimeout is how long a download may make no progress. A stalled download would otherwise block

@@ -209,9 +209,14 @@ func (c AutoUpdateConfig) updateRequired() bool {
 	return c.IsUpdateRequired != nil && c.IsUpdateRequired()
 }
 
+// mustAwaitSave reports whether an automatic update must wait until the box has saved its changes.
+func (c AutoUpdateConfig) mustAwaitSave() bool {
+	return c.HasUnsavedData != nil && c.HasUnsavedData() && !c.updateRequired()
+}
+
 // mayInstallUnasked reports whether the box may now install a release that the keeper has not chosen.
 func (u *Updater) mayInstallUnasked(f AutoUpdateConfig) bool {
-	if f.HasUnsavedData != nil && f.HasUnsavedData() && !f.updateRequired() {
+	if f.mustAwaitSave() {
 		return false
 	}
 	trial, err := u.cfg.InstallTarget.OnTrial()
@@ -246,7 +251,8 @@ func (u *Updater) installFromPeer(ctx context.Context, f AutoUpdateConfig, box i
 		if o.ReleaseNumber != want.ReleaseNumber {
 			return fmt.Errorf("the peer now has release %d instead of %d", o.ReleaseNumber, want.ReleaseNumber)
 		}
-		_, err := u.install(ctx, io.LimitReader(r, min(o.UpdateFileSize, MaxUpdateFileSize)), o)
+		opts := installOptions{announced: o, mustAwaitSave: f.mustAwaitSave}
+		_, err := u.install(ctx, io.LimitReader(r, min(o.UpdateFileSize, MaxUpdateFileSize)), opts)
 		return err
 	})
 	if errors.Is(err, bundle.ErrBadSignature) {
@@ -267,7 +273,7 @@ func (u *Updater) InstallFromStream(ctx context.Context, s p2papi.Stream) error 
 		if o.ReleaseNumber == 0 || u.store.loadState().isInBackoff(o.ReleaseNumber, time.Now()) {
 			return errNoReleaseOffered
 		}
-		_, err := u.install(ctx, io.LimitReader(r, min(o.UpdateFileSize, MaxUpdateFileSize)), o)
+		_, err := u.install(ctx, io.LimitReader(r, min(o.UpdateFileSize, MaxUpdateFileSize)), installOptions{announced: o})
 		return err
 	})
 	return err

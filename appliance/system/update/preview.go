@@ -106,7 +106,7 @@ func (u *Updater) InstallStaged(ctx context.Context, number uint64) (layout.Rele
 		return layout.ReleaseInfo{}, err
 	}
 	defer f.Close()
-	release, err := u.verifyAndActivate(ctx, f, number)
+	release, err := u.verifyAndActivate(ctx, f, installOptions{announced: ReleaseOffer{ReleaseNumber: number}})
 	if err != nil {
 		return release, err
 	}

@@ -41,6 +41,9 @@ var (
 	ErrUnexpectedRelease = errors.New("the update is not the release that was announced")
 )
 
+// errUnsavedData means that an automatic update waits, because the restart could lose changes.
+var errUnsavedData = errors.New("the box has changes that are not saved")
+
 // ErrRestartRequired is returned by [Updater.Run] after an update was installed. The caller must
 // shut the box down and start it again.
 var ErrRestartRequired = errors.New("restart for the update")
@@ -165,12 +168,21 @@ func (u *Updater) OnTrial() (bool, error) { return u.cfg.InstallTarget.OnTrial()
 // current release, even across a restart. [DescribeError] turns the error into a message for the
 // user.
 func (u *Updater) Install(ctx context.Context, r io.Reader) (layout.ReleaseInfo, error) {
-	return u.install(ctx, r, ReleaseOffer{})
+	return u.install(ctx, r, installOptions{})
 }
 
-// install implements [Updater.Install]. If a peer or the index has announced the release, announced
-// holds its number, and the time since which it has run well on some box, if it has.
-func (u *Updater) install(ctx context.Context, r io.Reader, announced ReleaseOffer) (release layout.ReleaseInfo, err error) {
+// installOptions holds the conditions of one installation. The zero value has none.
+type installOptions struct {
+	// announced is set if a peer or the index has announced the release. It holds the number that the
+	// release must have, and the time since which it has run well on some box, if it has.
+	announced ReleaseOffer
+	// mustAwaitSave is set if the keeper has not asked for the installation. It is called after the
+	// download, and prevents the activation by returning true.
+	mustAwaitSave func() bool
+}
+
+// install implements [Updater.Install].
+func (u *Updater) install(ctx context.Context, r io.Reader, opts installOptions) (release layout.ReleaseInfo, err error) {
 	if !u.installMu.TryLock() {
 		return release, ErrInstallInProgress
 	}
@@ -181,20 +193,19 @@ func (u *Updater) install(ctx context.Context, r io.Reader, announced ReleaseOff
 		tempWriter.w = tempFile
 		r = io.TeeReader(r, tempWriter)
 	}
-	release, err = u.verifyAndActivate(ctx, r, announced.ReleaseNumber)
+	release, err = u.verifyAndActivate(ctx, r, opts)
 	if err != nil {
 		return release, err
 	}
 	if tempFile != nil && tempWriter.err == nil {
-		u.storeForPeers(tempFile, release, announced.HealthySince)
+		u.storeForPeers(tempFile, release, opts.announced.HealthySince)
 	}
 	u.RequestRestart()
 	return release, nil
 }
 
-// verifyAndActivate installs the update file in r. Unless wantNumber is zero, the file must hold the
-// release with that number. The caller holds installMu.
-func (u *Updater) verifyAndActivate(ctx context.Context, r io.Reader, wantNumber uint64) (release layout.ReleaseInfo, err error) {
+// verifyAndActivate installs the update file in r. The caller holds installMu.
+func (u *Updater) verifyAndActivate(ctx context.Context, r io.Reader, opts installOptions) (release layout.ReleaseInfo, err error) {
 	d, err := bundle.Open(&contextReader{ctx, r}, u.trustedKeys()...)
 	if err != nil {
 		return release, err
@@ -203,13 +214,13 @@ func (u *Updater) verifyAndActivate(ctx context.Context, r io.Reader, wantNumber
 	if err := u.checkInstallable(release); err != nil {
 		return release, err
 	}
-	if wantNumber != 0 && wantNumber != release.ReleaseNumber {
+	if want := opts.announced.ReleaseNumber; want != 0 && want != release.ReleaseNumber {
 		return release, ErrUnexpectedRelease
 	}
 	if err := u.acquireUpdateLease(ctx); err != nil {
 		return release, err
 	}
-	if err := u.writeAndActivate(ctx, d, release); err != nil {
+	if err := u.writeAndActivate(ctx, d, release, opts); err != nil {
 		return release, errors.Join(fmt.Errorf("install update: %w", err), u.cfg.SetUpdateLease(context.WithoutCancel(ctx), false))
 	}
 	return release, nil
@@ -243,7 +254,7 @@ func (u *Updater) RequestRestart() {
 
 // writeAndActivate writes a release to disk and then activates it. It acquires the update lease
 // again before the activation, because a download over a slow connection may outlast the lease.
-func (u *Updater) writeAndActivate(ctx context.Context, d *bundle.Reader, release layout.ReleaseInfo) error {
+func (u *Updater) writeAndActivate(ctx context.Context, d *bundle.Reader, release layout.ReleaseInfo, opts installOptions) error {
 	u.cfg.Logger.Info("update begins", "release", release.ReleaseName)
 	if err := u.cfg.InstallTarget.WriteRelease(d); err != nil {
 		return err
@@ -253,6 +264,9 @@ func (u *Updater) writeAndActivate(ctx context.Context, d *bundle.Reader, releas
 	}
 	if !u.trusts(d.Signer) { // the keeper has removed the key during the download
 		return bundle.ErrBadSignature
+	}
+	if opts.mustAwaitSave != nil && opts.mustAwaitSave() {
+		return errUnsavedData
 	}
 	if err := u.cfg.OnInstalled(release.ReleaseName, release.ReleaseNumber); err != nil {
 		return err
