@@ -1,13 +1,25 @@
 package install
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"path/filepath"
 
 	"redhen/board/disk"
 	"redhen/board/disk/fscrypt"
+	"redhen/provision/statedir"
 )
+
+// isLocked reports whether the box has encrypted files that cannot be read at the moment.
+func (c *Config) isLocked() bool {
+	dir := filepath.Join(c.rootedPath(StateDir), statedir.EncryptedDir)
+	isLocked, err := cmp.Or[fscrypt.Driver](c.Fscrypt, fscrypt.Kernel{}).IsLocked(dir)
+	if errors.Is(err, os.ErrNotExist) || errors.Is(err, fscrypt.ErrNotEncrypted) {
+		return false
+	}
+	return isLocked || err != nil // for example, this kernel cannot decrypt them
+}
 
 // printEncryptionHint says why the box cannot encrypt its data on this machine, and what would
 // help. It prints nothing if encryption works, or if the check itself fails.

@@ -173,7 +173,11 @@ func (c *Config) turnHostingOff() error {
 	if isUnsaved && !c.AllowsUnsaved {
 		return ErrUnsavedPrograms
 	}
-	if isUnsaved {
+	isLocked := c.isLocked()
+	if isLocked {
+		c.printLine("The box is locked, so there is no way to check whether its programs are saved.")
+	}
+	if isUnsaved || isLocked {
 		c.printLine("A program may have changes that are only on this box. Other boxes would run it without them.")
 		c.printLine("The changes stay in %s. To get them back, turn hosting on again and let the program run on this box.", StateDir)
 		c.printLine("If another box has run the program meanwhile, the changes then appear in its history as “Set aside”.")

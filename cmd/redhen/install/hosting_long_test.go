@@ -92,6 +92,28 @@ func TestInstall_WarnsOfUnsavedProgramsOnlyIfTheLastSaveFails(t *testing.T) {
 	}
 }
 
+func TestInstall_WarnsThatALockedBoxMayHaveUnsavedPrograms(t *testing.T) {
+	for _, isLocked := range []bool{false, true} {
+		m := newHostingMachine(t)
+		m.Fscrypt = fscrypttest.Fake{}
+		m.writeFile("/etc/passwd", fmt.Sprintf("redhen:x:%d:%d::/:\n", os.Getuid(), os.Getgid()))
+		m.install(HostingOn)
+		dir := m.rootedPath(StateDir + "/encrypted")
+		testkit.Must(t, os.MkdirAll(dir, 0o700))
+		testkit.Must(t, m.Fscrypt.Encrypt(dir, fscrypt.Key{}))
+		if isLocked {
+			m.writeFile(StateDir+"/encrypted/services/00000000000000a1.run", "")
+			testkit.Must(t, m.Fscrypt.Lock(dir))
+		}
+		m.install(HostingOff)
+		for _, text := range []string{"is locked", "only on this box", "Set aside"} {
+			if strings.Contains(m.out.String(), text) != isLocked {
+				t.Errorf("locked is %t, and the installer said %s", isLocked, &m.out)
+			}
+		}
+	}
+}
+
 func TestPrerm_TurnsHostingOffBeforeARemovalOrDowngrade(t *testing.T) {
 	dpkg, err := exec.LookPath("dpkg")
 	if err != nil {

@@ -15,6 +15,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"redhen/board/disk/fscrypt"
 )
 
 // Paths of an installation, below [Config.InstallRootDir].
@@ -61,6 +63,8 @@ type Config struct {
 
 	// CheckKernel, if set, returns why the running kernel cannot isolate programs.
 	CheckKernel func() error
+	// Fscrypt tells whether the box's encrypted files are locked. Nil means the kernel.
+	Fscrypt fscrypt.Driver
 	// RunCommand runs a system command and waits for it to exit.
 	RunCommand func(ctx context.Context, name string, args ...string) error
 	// CallerUID is the user ID of the caller; 0 is root.
