@@ -254,6 +254,8 @@ func TestHosted_KeepsUnsavedChangesAfterATakeover(t *testing.T) {
 		e.setAdasQuota(0)
 		e.write(e.oak, "post", "continued")
 		e.waitUntilSaved(e.oak)
+		saved := len(e.history(e.oak))
+		e.WaitUntil("the snapshot at mill", time.Minute, func() bool { return len(e.history(e.mill)) >= saved })
 		e.must(e.tryConsent(e.mill))
 		e.await(e.mill, hosting.StateReady, "")
 		if !slices.ContainsFunc(e.history(e.mill), func(s snapshot.Info) bool { return s.IsSetAside }) {
