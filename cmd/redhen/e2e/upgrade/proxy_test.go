@@ -74,8 +74,8 @@ func (p *deviceProxy) storeCookies(r *http.Response) error {
 	return nil
 }
 
-// record leads the app to a box while run is running. It returns the app's WebDAV requests, apart from
-// listings, and the number of listings. The paths of files are relative to the user's folder.
+// record forwards the app's requests to a box while run is running. It returns the WebDAV requests, apart
+// from listings, and the number of listings. The paths of files are relative to the user's folder.
 func (p *deviceProxy) record(b *boxproc.Box, login string, run func()) (transfers []string, listings int) {
 	p.mu.Lock()
 	p.target = b.HTTPAddr
