@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"math"
 	"slices"
 	"time"
 
@@ -170,14 +169,14 @@ func (p *followPass) readCopies(ctx context.Context, a followedAlbum, index *alb
 	if err != nil {
 		return nil, err
 	}
-	trashed, err := p.listTrashedCandidates(ctx, a)
+	hasTrashedFile, hasTrashedFolder, err := p.inspectTrash(ctx, a)
 	if err != nil {
 		return nil, err
 	}
 	index.digest = digest
 	index.copies = copies
-	index.isIrrelevant = len(copies) == 0 && !hasOwnPhotos && len(trashed) == 0
-	index.hasTrashedFolder = slices.ContainsFunc(trashed, func(row catalog.TrashEntry) bool { return row.Entry.IsDir })
+	index.isIrrelevant = len(copies) == 0 && !hasOwnPhotos && !hasTrashedFile && !hasTrashedFolder
+	index.hasTrashedFolder = hasTrashedFolder
 	index.hasOwnPhotos = hasOwnPhotos
 	select {
 	case <-index.rootChanged:
@@ -189,14 +188,18 @@ func (p *followPass) readCopies(ctx context.Context, a followedAlbum, index *alb
 	return files, nil
 }
 
-// listTrashedCandidates returns the items in an album's trash with which files of the owner can return.
-// The trash does not say whose files a folder holds.
-func (p *followPass) listTrashedCandidates(ctx context.Context, a followedAlbum) ([]catalog.TrashEntry, error) {
+// inspectTrash reports whether files of the owner can return from an album's trash, singly or with a
+// folder. The trash does not say whose files a folder holds. The search ends at the first folder.
+func (p *followPass) inspectTrash(ctx context.Context, a followedAlbum) (hasOwnFile, hasFolder bool, _ error) {
 	store := p.Albums.fullViewConfig(a.Space, p.owner).Store
-	return filterTrash(ctx, store.ListTrash, "", math.MaxInt, func(row catalog.TrashEntry) bool {
-		mayHoldOwnFiles := row.Entry.IsDir || row.Entry.Author == p.owner
-		return mayHoldOwnFiles && !isReactionsPath(row.Path)
+	folders, err := filterTrash(ctx, store.ListTrash, "", 1, func(row catalog.TrashEntry) bool {
+		if isReactionsPath(row.Path) {
+			return false
+		}
+		hasOwnFile = hasOwnFile || row.Entry.Author == p.owner
+		return row.Entry.IsDir
 	})
+	return hasOwnFile, len(folders) > 0, err
 }
 
 // rootDigest returns the current digest of an album.
