@@ -3,6 +3,7 @@ package appliancetest_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path"
@@ -13,6 +14,7 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/feature/backups/backupstest"
 	"redhen/appliance/feature/buckets/bucket"
 	"redhen/appliance/feature/buckets/bucketstest"
 	"redhen/appliance/feature/sitehost/site"
@@ -22,13 +24,14 @@ import (
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/media/photometa"
 	"redhen/provision/statedir"
+	"redhen/provision/testtier"
 	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/storage/chunk"
 )
 
-// lossEnv is a circle of one box, whose keeper is Ada.
+// lossEnv is a circle, usually of one box. Ada is the keeper of box.
 type lossEnv struct {
 	appliancetest.WebCircle
 	box          *appliancetest.Box
@@ -37,18 +40,26 @@ type lossEnv struct {
 
 func withLossEnv(t *testing.T, fn func(*testing.T, lossEnv)) {
 	appliancetest.WithWebCircle(t, testFeatures, []string{"ada"}, func(w appliancetest.WebCircle, boxes []*appliancetest.Box) {
-		lost := append(appliancetest.PhonePhoto(1), appliancetest.RandomBytes(1, 50_000)...)
-		fn(w.T, lossEnv{WebCircle: w, box: boxes[0], lost: lost, intact: appliancetest.RandomBytes(2, 40_000)})
+		fn(w.T, newLossEnv(w, boxes[0]))
 	})
+}
+
+func newLossEnv(w appliancetest.WebCircle, box *appliancetest.Box) lossEnv {
+	lost := append(appliancetest.PhonePhoto(1), appliancetest.RandomBytes(1, 50_000)...)
+	return lossEnv{WebCircle: w, box: box, lost: lost, intact: appliancetest.RandomBytes(2, 40_000)}
 }
 
 // loseContent removes the chunk of e.lost while the box is stopped.
 func (e lossEnv) loseContent() {
 	e.box.Stop()
-	chunks := testkit.Value(filepath.Glob(filepath.Join(e.box.StateDir, statedir.ChunksDir, "??", chunk.Sum(e.lost).String())))
-	testkit.Must(e.T, os.Remove(chunks[0]))
+	e.removeLostChunk(e.box)
 	e.box.Start()
 	e.WaitSettled()
+}
+
+func (e lossEnv) removeLostChunk(b *appliancetest.Box) {
+	chunks := testkit.Value(filepath.Glob(filepath.Join(b.StateDir, statedir.ChunksDir, "??", chunk.Sum(e.lost).String())))
+	testkit.Must(e.T, os.Remove(chunks[0]))
 }
 
 func (e lossEnv) files() *space.FS { return testkit.Value(e.box.OpenUserSpace(e.T.Context(), "ada")) }
@@ -343,6 +354,71 @@ func TestAlbum_LostPhotoDoesNotPreventTakingPhotosBack(t *testing.T) {
 		}
 		e.box.MustHaveFile("robin", "/Album uploads/intact.jpg", appliancetest.PhonePhoto(2))
 		result.WantText("@your-photos.lost|names=lost.jpg")
+	})
+}
+
+// wantTakeBackToWait checks that Robin's photos stay in the album until bringBack makes e.lost readable.
+func (e lossEnv) wantTakeBackToWait(trip album.Album, bringBack func()) {
+	t := e.T
+	takeBack := func() (album.TakeBackResult, error) {
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+		defer cancel()
+		library := albumsOf(e.box).OwnLibrary(testkit.Value(e.box.OpenUserSpace(ctx, "robin")), nil)
+		return library.TakeBack(ctx, trip.ID, func(space.Info) bool { return true })
+	}
+	files := appliancetest.RewindFiles{T: t, FS: testkit.Value(albumsOf(e.box).UserFS(e.files().Account(), trip.SpaceName))}
+	for range 2 { // the first read makes the box search for lost content
+		if result, err := takeBack(); !errors.Is(err, space.ErrContentUnavailable) || errors.Is(err, space.ErrContentLost) {
+			t.Fatalf("taking the photos back has ended with %+v, %v", result, err)
+		}
+		if left := files.Sizes(); len(left) != 2 {
+			t.Fatalf("the album has only %v", left)
+		}
+		time.Sleep(10 * time.Minute)
+	}
+
+	bringBack()
+	time.Sleep(5 * time.Minute)
+	if result, err := takeBack(); err != nil || len(result.LostNames) > 0 || len(files.Sizes()) > 0 {
+		t.Fatalf("the last attempt has ended with %+v, %v, and has left %v", result, err, files.Sizes())
+	}
+	e.box.MustHaveFile("robin", "/Album uploads/lost.jpg", e.lost)
+}
+
+func TestAlbum_OnlyCopyInAnAbsentBackupIsNotTakenBack(t *testing.T) {
+	withLossEnv(t, func(t *testing.T, e lossEnv) {
+		trip, _ := e.albumWithRobinsPhotos()
+		e.setRobinsPermission(trip, circlestate.PermissionView)
+		dir := backupstest.AddDirectory(t, e.box)
+		backupstest.MustRun(t, e.box)
+		testkit.Must(t, os.Rename(dir.Path, dir.Path+".away"))
+		e.box.Stop()
+		e.removeLostChunk(e.box)
+		e.box.Start()
+		time.Sleep(5 * time.Minute) // the box does not settle while it waits for the backup
+
+		e.wantTakeBackToWait(trip, func() { testkit.Must(t, os.Rename(dir.Path+".away", dir.Path)) })
+	})
+}
+
+func TestAlbum_OnlyCopyAtAnOfflineHouseIsNotTakenBack(t *testing.T) {
+	testtier.LongOnly(t)
+	appliancetest.WithWebCircle(t, testFeatures, []string{"ada", "ben", "cleo"}, func(w appliancetest.WebCircle, boxes []*appliancetest.Box) {
+		e := newLossEnv(w, boxes[0])
+		trip, _ := e.albumWithRobinsPhotos()
+		e.setRobinsPermission(trip, circlestate.PermissionView)
+		w.WaitForReplication(3, 5*time.Minute)
+		w.WaitSettled()
+		for _, b := range boxes {
+			b.Stop()
+		}
+		for _, b := range boxes[:2] {
+			e.removeLostChunk(b)
+			b.Start()
+		}
+		time.Sleep(5 * time.Minute)
+
+		e.wantTakeBackToWait(trip, func() { boxes[2].Start() })
 	})
 }
 
