@@ -32,9 +32,6 @@ type rewindQuery struct {
 
 // minFormatLevel returns the format level that a box must support to answer the query.
 func (q rewindQuery) minFormatLevel() uint64 {
-	if s := q.Request.Sharing; s != nil && (s.ListsContents || len(s.MissingContents) > 0) {
-		return catalog.MissingContentMinFormatLevel
-	}
 	if q.WantsRewound || q.Request.Device != "" || q.Request.Sharing != nil {
 		return catalog.DeviceMinFormatLevel
 	}

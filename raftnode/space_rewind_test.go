@@ -83,30 +83,3 @@ func TestRewind_SendsLevel5FieldsOnlyToBoxesThatKnowThem(t *testing.T) {
 		}
 	})
 }
-
-func TestPlanRewind_AsksOnlyLevel6BoxesAboutContents(t *testing.T) {
-	withSpaceFixture(t, "a b c", 2, func(f spaceFixture) {
-		f.must(f.circle.RaiseFormatLevel(f.ctx, 5))
-		holders, other := f.holdersAndNonHolder()
-		f.put(other, "/f", "old")
-		time.Sleep(time.Second)
-		q := catalog.RewindRequest{Time: time.Now().UnixMilli(), Sharing: &catalog.Sharing{ListsContents: true}}
-		time.Sleep(time.Second)
-		f.put(other, "/f", "bad")
-		space := f.spaceAt(other)
-		if _, err := space.PlanRewind(f.ctx, q, true); !errors.Is(err, raftnode.ErrOutdatedBox) {
-			f.T.Fatalf("with holders of level 5: %v", err)
-		}
-
-		f.must(f.circle.Box(holders[1]).AnnounceSupportedFormatLevel(f.ctx, 6))
-		time.Sleep(2 * time.Second)
-		plan, err := space.PlanRewind(f.ctx, q, true)
-		if f.must(err); len(plan.Steps) != 1 || plan.Steps[0].Content == nil {
-			f.T.Fatalf("plan: %+v", plan)
-		}
-		q.Sharing.MissingContents = []catalog.NodeID{plan.Steps[0].Node}
-		if plan, err = space.PlanRewind(f.ctx, q, true); err != nil || len(plan.Steps) > 0 {
-			f.T.Errorf("with a missing content: %+v, %v", plan, err)
-		}
-	})
-}

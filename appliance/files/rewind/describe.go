@@ -136,11 +136,7 @@ func (p Preview) Exceptions(tr *i18n.Translator, loc *time.Location) []Line {
 
 // Exceptions is like [Preview.Exceptions], and also names the files whose earlier content is missing.
 func (r Result) Exceptions(tr *i18n.Translator, loc *time.Location) []Line {
-	return slices.Concat(
-		describeGroup(tr, "rewind.damaged", r.Damaged),
-		describeGroup(tr, "rewind.damaged-in-trash", r.DamagedInTrash),
-		r.Preview.Exceptions(tr, loc),
-	)
+	return append(describeGroup(tr, "rewind.damaged", r.Damaged), r.Preview.Exceptions(tr, loc)...)
 }
 
 // FormatCount formats a number with separators between its thousands.

@@ -4,10 +4,7 @@ import (
 	"context"
 	"errors"
 	"path"
-	"slices"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"redhen/appliance/files/space"
 	"redhen/raftnode/fsm/catalog"
@@ -17,11 +14,11 @@ import (
 // replaced an intact file, the intact content would expire. A version that waits for an offline box or
 // an absent backup counts as missing too, because neither may return.
 
-// keepTimeout limits how long a rewind may take to keep and to list the newer files after its last step.
+// keepTimeout limits how long a rewind may take to correct its steps for missing content.
 const keepTimeout = 30 * time.Minute
 
-// maxConcurrentChecks limits how many contents are checked at once, which may fetch them from a backup.
-const maxConcurrentChecks = 8
+// errContentMissing means that a file keeps its content, because its earlier content cannot be read.
+var errContentMissing = errors.New("the earlier content is missing")
 
 // files returns a view of the space without access rules.
 func (sp Space) files() *space.FS {
@@ -33,74 +30,28 @@ func changesContent(s *catalog.RewindStep) bool {
 	return s.Kind == catalog.Restore && s.RestoreVersion != s.BaseVersion
 }
 
-// planReadable plans a rewind whose steps make only readable contents current. It also returns the steps
-// that it has dropped for that reason, one for each file.
-func (sp Space) planReadable(ctx context.Context, r Request) (p Preview, steps, missing []*catalog.RewindStep, err error) {
-	opt := planOptions{withSteps: true}
-	p, steps, err = sp.plan(ctx, r, opt)
-	if err != nil || !slices.ContainsFunc(steps, changesContent) || sp.store.HasAllContents(ctx) {
-		return p, steps, nil, err
+// applyStep writes a step and reports whether it took effect. It returns errContentMissing instead of
+// making a version current that cannot be read.
+func (sp Space) applyStep(ctx context.Context, s *catalog.RewindStep) (isApplied bool, _ error) {
+	if !changesContent(s) || sp.store.HasAllContents(ctx) {
+		return sp.write(ctx, s.Op())
 	}
-	opt.listsContents = true // only now, because an older box cannot make such a plan
-	isChecked := map[catalog.NodeID]bool{}
-	for {
-		// p.Request skips what has changed since the first plan.
-		if p, steps, err = sp.plan(ctx, p.Request, opt); err != nil {
-			return p, nil, nil, err
-		}
-		found, err := sp.findMissingContents(ctx, steps, isChecked)
-		if err != nil || len(found) == 0 {
-			return p, steps, missing, err
-		}
-		missing = append(missing, found...)
-		for _, s := range found {
-			opt.missingContents = append(opt.missingContents, s.Node)
+	if s.ToName != "" { // the file must leave the trash before its versions can be read
+		undelete := catalog.RewindStep{Kind: catalog.Restore, Node: s.Node, Dir: s.Dir, Name: s.Name, ToDir: s.ToDir, ToName: s.ToName}
+		if isApplied, err := sp.write(ctx, undelete.Op()); !isApplied || err != nil {
+			return false, err
 		}
 	}
-}
-
-// findMissingContents returns the steps that give a file a content that cannot be read. It skips
-// the files in isChecked, and adds the others to it.
-func (sp Space) findMissingContents(ctx context.Context, steps []*catalog.RewindStep, isChecked map[catalog.NodeID]bool) (missing []*catalog.RewindStep, _ error) {
-	isMissing := make([]bool, len(steps))
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(maxConcurrentChecks)
-	for i, s := range steps {
-		if s.Content == nil || isChecked[s.Node] {
-			continue
-		}
-		isChecked[s.Node] = true
-		group.Go(func() error {
-			err := sp.files().CheckContentReadable(ctx, *s.Content)
-			if isMissing[i] = errors.Is(err, space.ErrContentUnavailable); isMissing[i] {
-				return ctx.Err()
-			}
-			return err
-		})
+	err := sp.files().CheckVersionReadable(ctx, sp.pathOf(ctx, s), s.RestoreVersion)
+	switch {
+	case errors.Is(err, space.ErrContentUnavailable):
+		return false, errContentMissing
+	case errors.Is(err, space.ErrNotFound): // the file has changed since the plan was made
+		return false, nil
+	case err != nil:
+		return false, err
 	}
-	err := group.Wait()
-	for i, s := range steps {
-		if isMissing[i] {
-			missing = append(missing, s)
-		}
-	}
-	return missing, err
-}
-
-// reportMissing adds the files whose earlier content is missing to res, according to where they are now.
-func (sp Space) reportMissing(ctx context.Context, missing []*catalog.RewindStep, res *Result) error {
-	for _, s := range missing {
-		info, err := sp.files().Locate(ctx, s.Node[:])
-		switch {
-		case errors.Is(err, space.ErrNotFound):
-			res.DamagedInTrash.Add(1, func() string { return "/" + s.Name })
-		case err != nil:
-			return err
-		default:
-			res.Damaged.Add(1, func() string { return info.Path })
-		}
-	}
-	return nil
+	return sp.write(ctx, s.Op())
 }
 
 func (sp Space) write(ctx context.Context, op catalog.Op) (isApplied bool, _ error) {

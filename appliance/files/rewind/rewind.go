@@ -8,6 +8,7 @@ package rewind
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -20,6 +21,7 @@ import (
 	"redhen/provision/slots"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/visibility"
 	"redhen/raftnode/replica/outbox"
 )
 
@@ -155,19 +157,13 @@ type Result struct {
 	// which the other groups still count.
 	Preview
 	// Damaged lists the files and folders that keep their newer content, because earlier content is
-	// lost or cannot be reached.
+	// lost or cannot be reached. The groups of Preview still count them.
 	Damaged catalog.RewindGroup `json:"damaged,omitzero"`
-	// DamagedInTrash lists the files whose earlier content is missing too, and that are in the trash,
-	// because others would see their newer content.
-	DamagedInTrash catalog.RewindGroup `json:"damagedInTrash,omitzero"`
 	// Undo is the rewind that undoes this one.
 	Undo Request `json:"undo,omitzero"`
-	// ChangeCount is the number of planned changes, less the skipped items and the undone removals.
+	// ChangeCount is the number of planned changes, less the skipped and damaged items.
 	ChangeCount int `json:"-"`
 }
-
-// DamagedCount returns the number of items whose earlier content is missing.
-func (r Result) DamagedCount() int { return r.Damaged.Count + r.DamagedInTrash.Count }
 
 // query returns the catalog's request for a folder and a time.
 func (sp Space) query(folder string, t time.Time, includesCalendars bool) (catalog.RewindRequest, error) {
@@ -189,17 +185,11 @@ func (sp Space) query(folder string, t time.Time, includesCalendars bool) (catal
 
 // Preview describes a rewind without changing anything.
 func (sp Space) Preview(ctx context.Context, r Request) (Preview, error) {
-	p, _, err := sp.plan(ctx, r, planOptions{})
+	p, _, err := sp.plan(ctx, r, false)
 	return p, err
 }
 
-// planOptions holds what only a rewind that runs asks of its plan; see [catalog.Sharing].
-type planOptions struct {
-	withSteps, listsContents bool
-	missingContents          []catalog.NodeID
-}
-
-func (sp Space) plan(ctx context.Context, r Request, opt planOptions) (Preview, []*catalog.RewindStep, error) {
+func (sp Space) plan(ctx context.Context, r Request, withSteps bool) (Preview, []*catalog.RewindStep, error) {
 	q, err := sp.query(r.Path, r.To, r.IncludesCalendars)
 	switch age := sp.service.cfg.Now().Sub(r.To); {
 	case err != nil:
@@ -218,12 +208,11 @@ func (sp Space) plan(ctx context.Context, r Request, opt planOptions) (Preview, 
 	if q.Sharing, err = sp.sharing(ctx, r.Reopen); err != nil {
 		return Preview{}, nil, err
 	}
-	q.Sharing.ListsContents, q.Sharing.MissingContents = opt.listsContents, opt.missingContents
 	if err := slots.Acquire(ctx, sp.service.planSlot); err != nil {
 		return Preview{}, nil, err
 	}
 	defer func() { <-sp.service.planSlot }()
-	plan, err := sp.store.PlanRewind(ctx, q, opt.withSteps)
+	plan, err := sp.store.PlanRewind(ctx, q, withSteps)
 	if r.Path = "/" + q.Path; r.PreviewedAt.IsZero() {
 		r.PreviewedAt = time.UnixMilli(plan.PlannedAt)
 	}
@@ -261,12 +250,12 @@ func (sp Space) Rewind(ctx context.Context, r Request, progress func(done, total
 		return res, ErrRunning
 	}
 	defer sp.service.setRunning(sp.ID, false)
-	var steps, missing []*catalog.RewindStep
-	if res.Preview, steps, missing, err = sp.planReadable(ctx, r); err != nil {
+	var steps []*catalog.RewindStep
+	if res.Preview, steps, err = sp.plan(ctx, r, true); err != nil || len(steps) == 0 {
 		return res, err
 	}
-	if len(steps) == 0 {
-		err = sp.reportMissing(ctx, missing, &res)
+	formerPlaces, err := sp.findFormerPlaces(ctx, r, steps)
+	if err != nil {
 		return res, err
 	}
 	res.Undo = res.Request
@@ -279,14 +268,13 @@ func (sp Space) Rewind(ctx context.Context, r Request, progress func(done, total
 	sp.tellPeople(ctx, res.OtherPeople) // first, because an interrupted rewind would not find them again
 	total := res.Restored.Count + res.Reverted.Count + res.Moved.Count + res.Updated.Count + res.Removed.Count + res.Skipped.Count
 	err = sp.applySteps(ctx, steps, &res, progress)
-	// The correction also follows an error, because the next plan would not know what these steps have done.
+	// The corrections also follow an error, because the next plan would not know what these steps have done.
 	keepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), keepTimeout)
 	defer cancel()
-	err = cmp.Or(err, sp.keepReplacedFiles(keepCtx, steps, &res.Damaged))
+	err = cmp.Or(err, sp.putBackNewerContent(keepCtx, formerPlaces, &res.Damaged), sp.keepReplacedFiles(keepCtx, steps, &res.Damaged))
 	res.ChangeCount = max(total-res.Skipped.Count-res.Damaged.Count, 0)
-	err = cmp.Or(err, sp.reportMissing(keepCtx, missing, &res))
 	res.Undo.PreviewedAt = sp.service.endMillisecond()
-	if err == nil && res.DamagedCount() == 0 {
+	if err == nil && res.Damaged.Count == 0 {
 		sp.dismissIfUndone(ctx, res)
 	}
 	return res, err
@@ -312,10 +300,15 @@ func (s *Service) endMillisecond() time.Time {
 const stepsPerBatch = 8 * space.MaxConcurrentWrites
 
 // applySteps applies the steps phase by phase. If the write for an item is rejected, the item is
-// added to res.Skipped and its later steps are left out.
+// added to res.Skipped and its later steps are left out. The same goes for res.Damaged if its earlier
+// content is missing, except that a photo is still hidden again.
 func (sp Space) applySteps(ctx context.Context, steps []*catalog.RewindStep, res *Result, progress func(done, total int)) error {
 	failed, hasFailedMove := map[catalog.NodeID]bool{}, false
+	lacksContent := map[catalog.NodeID]bool{}
 	omit := func(s *catalog.RewindStep) bool {
+		if lacksContent[s.Node] && s.Kind == catalog.SetProps {
+			return !visibility.IsConcealed(s.DeadProps)
+		}
 		return failed[s.Node] || (hasFailedMove && s.NeedsAllMoves())
 	}
 	for done := 0; done < len(steps); {
@@ -324,14 +317,19 @@ func (sp Space) applySteps(ctx context.Context, steps []*catalog.RewindStep, res
 		if end := slices.IndexFunc(batch, func(s *catalog.RewindStep) bool { return s.Phase != batch[0].Phase }); end >= 0 {
 			batch = batch[:end]
 		}
-		isApplied, err := sp.applyBatch(ctx, batch, omit)
+		results, err := sp.applyBatch(ctx, batch, omit)
 		if err != nil {
 			return err
 		}
 		for i, s := range batch {
-			if !isApplied[i] && !failed[s.Node] {
+			if !results[i].isApplied && !failed[s.Node] {
 				failed[s.Node], hasFailedMove = true, hasFailedMove || s.EmptiesDir()
-				res.Skipped.Add(1, func() string { return sp.pathOf(ctx, s) })
+				group := &res.Skipped
+				if results[i].isContentMissing {
+					group = &res.Damaged
+					lacksContent[s.Node] = true
+				}
+				group.Add(1, func() string { return sp.pathOf(ctx, s) })
 			}
 		}
 		done += len(batch)
@@ -340,24 +338,32 @@ func (sp Space) applySteps(ctx context.Context, steps []*catalog.RewindStep, res
 	return nil
 }
 
-// applyBatch applies independent steps concurrently, and reports which of them took effect.
-func (sp Space) applyBatch(ctx context.Context, batch []*catalog.RewindStep, omit func(*catalog.RewindStep) bool) ([]bool, error) {
+// stepResult says whether a step took effect, or was left out because the earlier content is missing.
+type stepResult struct{ isApplied, isContentMissing bool }
+
+// applyBatch applies independent steps concurrently, and returns the result of each.
+func (sp Space) applyBatch(ctx context.Context, batch []*catalog.RewindStep, omit func(*catalog.RewindStep) bool) ([]stepResult, error) {
 	if _, err := sp.service.Open(sp.user, sp.Name); err != nil {
 		return nil, err
 	}
-	isApplied := make([]bool, len(batch))
+	results := make([]stepResult, len(batch))
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(space.MaxConcurrentWrites)
 	for i, s := range batch {
-		group.Go(func() (err error) {
+		group.Go(func() error {
 			if ctx.Err() != nil || omit(s) {
 				return ctx.Err()
 			}
-			isApplied[i], err = sp.write(ctx, s.Op())
+			isApplied, err := sp.applyStep(ctx, s)
+			if errors.Is(err, errContentMissing) {
+				results[i].isContentMissing = true
+				return nil
+			}
+			results[i].isApplied = isApplied
 			return err
 		})
 	}
-	return isApplied, group.Wait()
+	return results, group.Wait()
 }
 
 // pathOf returns the current path of a step's node, or its name if it is not live.

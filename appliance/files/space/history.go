@@ -8,7 +8,6 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/catalog"
-	"redhen/raftnode/storage/manifest"
 )
 
 // Versions returns the retained versions of a file, newest first. [FS.OpenVersion] opens one of
@@ -58,16 +57,6 @@ func (f *FS) CheckVersionReadable(ctx context.Context, p string, version catalog
 	if err != nil {
 		return err
 	}
-	return checkAndClose(file)
-}
-
-// CheckContentReadable is like [FS.CheckVersionReadable] for the content of any version in the space,
-// including those of deleted files.
-func (f *FS) CheckContentReadable(ctx context.Context, c manifest.Content) error {
-	return checkAndClose(f.newFile(ctx, c, Info{Size: c.Size}))
-}
-
-func checkAndClose(file *File) (err error) {
 	defer file.Close()
 	if !file.IsAvailable() {
 		_, err = file.CopyTo(io.Discard, file.Info().Size)

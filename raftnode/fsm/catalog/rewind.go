@@ -97,9 +97,8 @@ type place struct {
 type rewindNode struct {
 	id             NodeID
 	now, then      place
-	stopover       *place // where a file goes first, because its directory gains readers; usually nil
-	unchangedFiles int32  // files in this directory that need no step of their own
-	depth          int32  // of the place then, counted from the edge of the scope
+	unchangedFiles int32 // files in this directory that need no step of their own
+	depth          int32 // of the place then, counted from the edge of the scope
 	isDir          bool
 	isNew          bool        // created after the requested time
 	isModified     bool        // the content, modification time or properties differ
@@ -109,7 +108,6 @@ type rewindNode struct {
 	wasSkipped     bool        // changed after RewindRequest.SkipChangedAfter
 	wasUnsent      bool        // see nodeState.WasUnsent
 	wasSetAside    bool        // a step has given the node a temporary name
-	lacksContent   bool        // see Sharing.MissingContents
 	keepsRemoval   bool        // see rewindTarget
 	isReshared     bool        // see rewindTarget
 	withheld       Withdrawals // see rewindTarget
@@ -272,7 +270,7 @@ func (p *rewindPlanner) addChildren(dir NodeID) (unchangedFiles int32) {
 		}
 		switch n, differs := p.compare(e, at); {
 		case n.now.dir != dir && n.then.dir != dir && p.dirOrRoot(n.now.dir) != dir:
-		case differs || n.isDir || n.wasUnsent || n.isPinned || n.lacksContent || n.withheld != Withdrawals{}:
+		case differs || n.isDir || n.wasUnsent || n.isPinned || n.withheld != Withdrawals{}:
 			p.add(n)
 		case !n.now.isRemoved:
 			unchangedFiles++
@@ -308,7 +306,6 @@ func (p *rewindPlanner) compare(e Entry, at nodeLocation) (n *rewindNode, differ
 	}
 	if p.guard != nil {
 		p.guard.observe(l)
-		n.lacksContent = p.guard.lacksContent[e.Node]
 	}
 	if n.isNew {
 		n.then = n.now
@@ -379,9 +376,6 @@ func (p *rewindPlanner) resolveTargets() {
 		for n.isDir && p.breakCycle(n) {
 		}
 	}
-	if p.guard != nil && len(p.guard.MissingContents) > 0 {
-		p.guard.withholdNewerContents()
-	}
 	for _, n := range p.ordered {
 		// Without a history, an old file can be found in a new directory, which must then stay.
 		dir := p.nodes[n.then.dir]
@@ -400,11 +394,6 @@ func (p *rewindPlanner) resolveTargets() {
 		for m := n; n.isWanted && !m.now.isRemoved && p.nodes[m.now.dir] != nil; {
 			m = p.nodes[m.now.dir]
 			m.holdsWanted = true
-		}
-		if n.stopover != nil {
-			for m := p.nodes[n.stopover.dir]; m != nil; m = p.nodes[m.now.dir] {
-				m.holdsWanted = true
-			}
 		}
 	}
 }

@@ -38,14 +38,6 @@ type Sharing struct {
 	WithheldCopies []NodeID `cbor:"13,keyasint,omitempty"`
 	// Libraries has one element for each user with whom the owner shares the photo library.
 	Libraries []SharedLibrary `cbor:"16,keyasint,omitempty"`
-
-	// The following fields need [MissingContentMinFormatLevel].
-
-	// ListsContents asks for [RewindStep.Content].
-	ListsContents bool `cbor:"17,keyasint,omitempty"`
-	// MissingContents lists the files whose earlier content cannot be read. They keep their newer
-	// content, and gain no readers.
-	MissingContents []NodeID `cbor:"18,keyasint,omitempty"`
 }
 
 // Withdrawals is a set of the ways in which access is withdrawn.
@@ -68,9 +60,8 @@ type WithheldItems struct {
 type accessGuard struct {
 	*rewindPlanner
 	Sharing
-	isShared     map[NodeID]bool
-	holdsShared  map[NodeID]bool // the directories above the shared nodes
-	lacksContent map[NodeID]bool // see [Sharing.MissingContents]
+	isShared    map[NodeID]bool
+	holdsShared map[NodeID]bool // the directories above the shared nodes
 	// libraryReaders has the readers that [Sharing.Libraries] adds at a directory.
 	libraryReaders map[NodeID][]reader
 	// currentReaders and possibleReaders cache the readers of directories.
@@ -89,14 +80,10 @@ func newAccessGuard(p *rewindPlanner, s Sharing) *accessGuard {
 		Sharing:          s,
 		isShared:         map[NodeID]bool{},
 		holdsShared:      map[NodeID]bool{},
-		lacksContent:     map[NodeID]bool{},
 		libraryReaders:   p.readersOfLibraries(s.Libraries),
 		currentReaders:   map[NodeID][]reader{},
 		possibleReaders:  map[NodeID][]reader{},
 		hasOnlyDeletions: true,
-	}
-	for _, n := range s.MissingContents {
-		g.lacksContent[n] = true
 	}
 	for _, n := range s.SharedNodes {
 		n, at, ok := p.resolveAlias(n)

@@ -116,24 +116,8 @@ func (g *accessGuard) possibleReadersOf(dir NodeID) []reader {
 	if list, isKnown := g.possibleReaders[dir]; isKnown {
 		return list
 	}
-	// This entry ends the recursion, because two directories may have swapped places.
-	g.possibleReaders[dir] = slices.Clone(g.currentReadersOf(dir))
-	return g.extendPossibleReaders(dir)
-}
-
-// completePossibleReaders adds what possibleReadersOf has missed because it ended a recursion.
-func (g *accessGuard) completePossibleReaders() {
-	for hasGrown := true; hasGrown; {
-		hasGrown = false
-		for dir, list := range g.possibleReaders {
-			hasGrown = len(g.extendPossibleReaders(dir)) > len(list) || hasGrown
-		}
-	}
-}
-
-// extendPossibleReaders gives a directory the possible readers of its current and its earlier place.
-func (g *accessGuard) extendPossibleReaders(dir NodeID) []reader {
-	list := g.possibleReaders[dir]
+	list := slices.Clone(g.currentReadersOf(dir))
+	g.possibleReaders[dir] = list // ends the recursion, because two directories may have swapped places
 	e, at, ok := g.retainedEntry(dir)
 	if !ok || dir == RootNodeID || g.fixed[dir] {
 		return list

@@ -11,14 +11,13 @@ import (
 )
 
 // The phases of a rewind. Nodes are placed from the top down, so that each target directory is live
-// and in its final place, which also rules out cycles. Each depth has the first three phases. No node
-// has depth 0, whose phases are for the steps that precede all others.
+// and in its final place, which also rules out cycles. Each depth has the first three phases.
 const (
 	phaseVacate      = iota              // free the names
 	phaseRestore                         // take nodes out of the trash
 	phaseMove                            // move live nodes
 	phasesPerDepth                       // not a phase
-	phaseRemoveFirst = 0                 // remove other users' files from unwanted directories
+	phaseRemoveFirst = 0                 // remove other users' files from unwanted directories; no node has depth 0
 	phaseRemoveDirs  = math.MaxInt32 - 2 // remove the directories that wanted nodes had to leave first
 	phaseContent     = math.MaxInt32 - 1
 	phaseProps       = math.MaxInt32
@@ -42,8 +41,6 @@ type RewindStep struct {
 	ChangedProps   []string          `cbor:"13,keyasint,omitempty"`
 	// FollowsRemovals marks the removal of a directory from which earlier steps remove files.
 	FollowsRemovals bool `cbor:"14,keyasint,omitempty"`
-	// Content is the earlier content that the step makes current, if [Sharing.ListsContents] is set.
-	Content *manifest.Content `cbor:"15,keyasint,omitempty"`
 }
 
 // Op returns the step's operation. Its base version or precondition rejects it if the node has
@@ -98,8 +95,6 @@ func (p *rewindPlanner) willVacate(id NodeID) bool {
 	return n != nil && (!n.isWanted || n.now != n.then)
 }
 
-func neverVacates(NodeID) bool { return false }
-
 // claimName reserves the name of the place to, or else the first numbered name that is free.
 // A name that is in use is free if vacates returns true for the node that has it.
 func (p *rewindPlanner) claimName(to place, vacates func(NodeID) bool) string {
@@ -121,11 +116,8 @@ func (p *rewindPlanner) setAsideOccupant(n *rewindNode) {
 	if !taken || o == n || o.isWanted && o.depth < n.depth || !o.isWanted && !o.holdsWanted {
 		return
 	}
-	if o.isWanted && o.stopover != nil {
-		return
-	}
 	s := p.addStep(n.depth*phasesPerDepth+phaseVacate, Move, o, e.LocationVersion)
-	s.ToDir, s.ToName = o.now.dir, p.claimName(o.now, neverVacates)
+	s.ToDir, s.ToName = o.now.dir, p.claimName(o.now, func(NodeID) bool { return false })
 	o.now.name, o.wasSetAside = s.ToName, true
 }
 
@@ -176,9 +168,6 @@ func (p *rewindPlanner) addWantedSteps(n *rewindNode, e Entry, at nodeLocation) 
 	} else if n.now != n.then {
 		p.count(&effects.Moved, n, 1)
 	}
-	if n.stopover != nil {
-		p.addStopoverStep(n, e, isLive)
-	}
 	var restore *RewindStep
 	if !isLive && n.now != n.then {
 		restore = p.addStep(phase+phaseRestore, Restore, n, WriteID{})
@@ -220,7 +209,6 @@ func (p *rewindPlanner) addWantedSteps(n *rewindNode, e Entry, at nodeLocation) 
 // content changes. If the step restore is not nil, it does that too.
 func (p *rewindPlanner) addContentStep(n *rewindNode, e Entry, then, current nodeState, restore *RewindStep) bool {
 	version, differs := e.VersionID, !then.hasSameContent(current)
-	var content *manifest.Content
 	switch {
 	case differs && then.Size == 0: // empty versions are not stored
 		p.addStep(phaseContent, Put, n, e.VersionID).ModTime = then.ModTime
@@ -232,9 +220,6 @@ func (p *rewindPlanner) addContentStep(n *rewindNode, e Entry, then, current nod
 			return false
 		}
 		version = old.ID
-		if p.guard != nil && p.guard.ListsContents {
-			content = new(old.Content)
-		}
 	case restore == nil && (then.ModTime == e.ModTime || !p.plan.HasHistory):
 		return false
 	}
@@ -243,6 +228,5 @@ func (p *rewindPlanner) addContentStep(n *rewindNode, e Entry, then, current nod
 	}
 	e.VersionID.Box, version.Box = p.intern(e.VersionID.Box), p.intern(version.Box)
 	restore.BaseVersion, restore.RestoreVersion, restore.ModTime = e.VersionID, version, then.ModTime
-	restore.Content = content
 	return differs
 }

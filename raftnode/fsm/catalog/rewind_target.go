@@ -39,9 +39,6 @@ func (p *rewindPlanner) targetOf(e Entry, at nodeLocation) rewindTarget {
 		p.guard.restrictPlace(e, &t, changes)
 		p.guard.restrictProps(&t, changes)
 		t.isReshared = t.isReshared && !t.state.isWithheld()
-		if p.guard.lacksContent[e.Node] {
-			t.keepNewerContent()
-		}
 	}
 	t.keepsRemoval = l.current.RemovedAt != 0 && t.state.RemovedAt != 0 && t.state.RemovedAt != earlier.RemovedAt
 	if t.isNew { // nothing of it would have come back

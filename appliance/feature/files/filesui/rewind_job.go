@@ -153,7 +153,7 @@ func (q rewindPage) buildJobBody(state page.JobState[rewindProgress]) rewindJobB
 	for _, w := range withdrawals {
 		body.Exceptions = append(body.Exceptions, w.Lines...)
 	}
-	leftOutCount := p.Result.Skipped.Count + p.Result.DamagedCount()
+	leftOutCount := p.Result.Skipped.Count + p.Result.Damaged.Count
 	if state.Err != nil || leftOutCount > 0 || len(withdrawals) > 0 {
 		body.ContinueURL = previewURL(body.URL, r)
 	}
