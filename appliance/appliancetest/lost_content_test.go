@@ -260,6 +260,33 @@ func TestRewind_DoesNotShareNewerContentInPlaceOfLostContent(t *testing.T) {
 	})
 }
 
+func TestRewind_KeepsNewerContentOutOfAFolderThatIsSharedAgain(t *testing.T) {
+	withLossEnv(t, func(t *testing.T, e lossEnv) {
+		ctx, ada := t.Context(), newSharer(t, e.box, "ada")
+		ada.folder("/Family", newSharer(t, e.box, "robin").as(circlestate.PermissionView))
+		testkit.Value(e.files().EnsureFolder(ctx, "/Family/Trip"))
+		e.box.MustWrite("ada", "/Family/Trip/recreated", e.lost)
+		e.box.MustWrite("ada", "/Family/moved", e.lost)
+		e.box.MustWrite("ada", "/taken", []byte("old"))
+		to := testkit.Value(time.Parse(time.RFC3339, timeBetweenWrites()))
+		testkit.Value(e.files().Move(ctx, "/Family/Trip", "/Trip", space.MoveOptions{}))
+		testkit.Value(e.files().Remove(ctx, "/Trip/recreated", space.WriteOptions{}))
+		testkit.Value(e.files().Move(ctx, "/taken", "/renamed", space.MoveOptions{}))
+		time.Sleep(time.Hour) // otherwise a new file could count as a save of the deleted one
+		testkit.Value(e.files().Move(ctx, "/Family/moved", "/taken", space.MoveOptions{}))
+		e.box.MustWrite("ada", "/Trip/recreated", e.intact)
+		e.box.MustWrite("ada", "/taken", e.intact)
+		e.loseContent()
+
+		sp := testkit.Value(e.box.Core().Spaces.NewRewindService().Open(ada.id, "ada"))
+		request := rewind.Request{To: to, Reopen: catalog.Withdrawals{Deleted: true, Moved: true}}
+		testkit.Value(sp.Rewind(ctx, request, func(int, int) {}))
+		e.box.MustHaveFile("ada", "/Trip/recreated", e.intact)
+		e.box.MustHaveFile("ada", "/taken (2)", e.intact)
+		e.box.MustHaveFile("ada", "/taken", []byte("old"))
+	})
+}
+
 func TestBucketRollback_KeepsObjectsWhoseEarlierContentIsLost(t *testing.T) {
 	withLossEnv(t, func(t *testing.T, e lossEnv) {
 		ada := appliancetest.MustAccountID(t, e.box, "ada")

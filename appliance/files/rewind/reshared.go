@@ -11,66 +11,88 @@ import (
 )
 
 // A user who chooses to share a deleted or moved file again agrees to share its earlier content. If that
-// content is missing, the file still has newer content, which may be private.
+// content is missing, the rewind keeps newer content, which may be private.
 
-// formerPlace says where a file was before a rewind that is to change its content.
+// maxNumberedNames limits the search for a free name at a former place.
+const maxNumberedNames = 1000
+
+// formerPlace says where an item was before a rewind that is to change its content or to remove it.
 type formerPlace struct {
-	step *catalog.RewindStep // changes the content
-	path string              // empty if the file was in the trash
+	step *catalog.RewindStep
+	path string // empty if the item was in the trash
 }
 
-// findFormerPlaces returns the places of the files that the steps could share with their newer content.
+// findFormerPlaces returns the places of the items that the rewind could share with their newer content.
 func (sp Space) findFormerPlaces(ctx context.Context, r Request, steps []*catalog.RewindStep) (places []formerPlace, _ error) {
 	sharesAgain := r.Reopen.Deleted || r.Reopen.Moved
 	if !sharesAgain || sp.store.HasAllContents(ctx) {
 		return nil, nil
 	}
 	for _, s := range steps {
-		if !changesContent(s) {
+		if !changesContent(s) && s.Kind != catalog.Remove {
 			continue
 		}
-		file, err := sp.files().Locate(ctx, s.Node[:])
+		item, err := sp.files().Locate(ctx, s.Node[:])
 		if err != nil && !errors.Is(err, space.ErrNotFound) {
 			return nil, err
 		}
-		places = append(places, formerPlace{step: s, path: file.Path})
+		places = append(places, formerPlace{step: s, path: item.Path})
 	}
 	return places, nil
 }
 
-// putBackNewerContent returns the files that still have their newer content to their former places, and
+// mustGetBack reports whether a live item has newer content, and has left the place.
+func (former formerPlace) mustGetBack(item space.Info) bool {
+	if former.step.Kind == catalog.Remove { // it is kept as a conflict copy, in a folder that may have moved
+		return former.path == "" || path.Dir(item.Path) != path.Dir(former.path)
+	}
+	return item.VersionID == former.step.BaseVersion && item.Path != former.path
+}
+
+// putBackNewerContent returns the items that still have their newer content to their former places, and
 // corrects their paths in kept.
 func (sp Space) putBackNewerContent(ctx context.Context, places []formerPlace, kept *catalog.RewindGroup) error {
 	for _, former := range places {
-		file, err := sp.files().Locate(ctx, former.step.Node[:])
+		item, err := sp.files().Locate(ctx, former.step.Node[:])
 		if errors.Is(err, space.ErrNotFound) {
 			continue
 		}
 		if err != nil {
 			return err
 		}
-		if file.VersionID != former.step.BaseVersion || file.Path == former.path {
+		if !former.mustGetBack(item) {
 			continue
 		}
-		if former.path != "" && sp.moveBack(ctx, file.Path, former.path) == nil {
-			if i := slices.Index(kept.Paths, file.Path); i >= 0 {
-				kept.Paths[i] = former.path
+		if former.path == "" {
+			if _, err := sp.files().Remove(ctx, item.Path, space.WriteOptions{}); err != nil {
+				return err
 			}
 			continue
 		}
-		// The file was in the trash, or its former name is taken.
-		if _, err := sp.files().Remove(ctx, file.Path, space.WriteOptions{}); err != nil {
+		movedTo, err := sp.moveBack(ctx, item.Path, former.path)
+		if err != nil {
 			return err
+		}
+		if i := slices.Index(kept.Paths, item.Path); i >= 0 {
+			kept.Paths[i] = movedTo
 		}
 	}
 	return nil
 }
 
-// moveBack moves a file to a path whose folder the rewind may have moved or removed.
-func (sp Space) moveBack(ctx context.Context, from, to string) error {
-	if _, err := sp.files().EnsureFolder(ctx, path.Dir(to)); err != nil {
-		return err
+// moveBack moves an item to a path whose folder the rewind may have moved or removed. It numbers the name
+// if that is taken, and returns the new path.
+func (sp Space) moveBack(ctx context.Context, from, to string) (string, error) {
+	dir, name := space.Split(to)
+	if _, err := sp.files().EnsureFolder(ctx, dir); err != nil {
+		return "", err
 	}
-	_, err := sp.files().Move(ctx, from, to, space.MoveOptions{})
-	return err
+	for n := 2; n < maxNumberedNames; n++ {
+		_, err := sp.files().Move(ctx, from, to, space.MoveOptions{})
+		if !errors.Is(err, space.ErrExists) {
+			return to, err
+		}
+		to = space.Join(dir, space.NumberedName(name, n))
+	}
+	return "", space.ErrExists
 }
