@@ -269,14 +269,11 @@ func TestPairingWindow_AllowsOnlyPairingProtocols(t *testing.T) {
 // registered with AllowDeparted, and no other.
 func TestHost_DepartedBoxMayOnlyRejoin(t *testing.T) {
 	a, b := newTestHost(t, Config{}), newTestHost(t, Config{})
-	formCircle(t, a, b)
 	const rejoinProtocol, filesProtocol, pairingProtocol = "/test/home", "/test/files", "/test/pairing"
 	a.Handle(rejoinProtocol, AllowDeparted, echoHandler)
 	a.Handle(filesProtocol, AllowMembers, echoHandler)
 	a.Handle(pairingProtocol, AllowPairing, echoHandler)
-	startHost(t, a)
-	startHost(t, b)
-	waitForDirectLink(t, b, a)
+	startAndDial(t, b, a) // removing b would cancel a dial of a, whose connection b may already be using
 	if err := errors.Join(a.SetDeparted([]ident.BoxID{b.Self()}), a.SetMembers(membersOf(a))); err != nil {
 		t.Fatal(err)
 	}
