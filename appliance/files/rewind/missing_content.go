@@ -1,12 +1,17 @@
 package rewind
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"path"
+	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"redhen/appliance/files/space"
+	"redhen/provision/slots"
 	"redhen/raftnode/fsm/catalog"
 )
 
@@ -59,33 +64,54 @@ func (sp Space) write(ctx context.Context, op catalog.Op) (isApplied bool, _ err
 	return !out.Status.IsRejected(), space.MapStoreError(err)
 }
 
+// forEachConcurrently calls fn for all items, even if some calls fail, and returns the first error. At a
+// box without a replica, each lookup is a round trip, so that many in turn would exceed keepTimeout.
+func forEachConcurrently[T any](items []T, fn func(i int, item T) error) error {
+	var group errgroup.Group
+	group.SetLimit(space.MaxConcurrentWrites)
+	for i, item := range items {
+		group.Go(func() error { return fn(i, item) })
+	}
+	return group.Wait()
+}
+
+func ignoreNotFound(err error) error {
+	if errors.Is(err, space.ErrNotFound) {
+		return nil
+	}
+	return err
+}
+
 // keepReplacedFiles handles the files and folders that were deleted or moved away, and then created again.
 // If the earlier item has taken the name back but cannot be read completely, the newer one returns from the
 // trash as a conflict copy, and is added to kept. Repeating the rewind keeps that copy in the same way.
+// An error does not stop the handling of the other items.
 func (sp Space) keepReplacedFiles(ctx context.Context, steps []*catalog.RewindStep, kept *catalog.RewindGroup) error {
 	if sp.store.HasAllContents(ctx) {
 		return nil
 	}
-	keptPaths := map[string]bool{}
-	for _, s := range firstStepsOfRemovedNodes(steps) {
-		isMissing, err := sp.lacksContentAt(ctx, s.Dir, catalog.NameBeforeConflict(s.Name))
-		if err != nil {
+	removed := firstStepsOfRemovedNodes(steps)
+	paths := make([]string, len(removed)) // empty for the items that stay in the trash
+	readSlots := make(chan struct{}, space.MaxConcurrentWrites)
+	err := forEachConcurrently(removed, func(i int, s *catalog.RewindStep) error {
+		isMissing, err := sp.lacksContentAt(ctx, s.Dir, catalog.NameBeforeConflict(s.Name), readSlots)
+		if err != nil || !isMissing {
 			return err
-		}
-		if !isMissing {
-			continue
 		}
 		isApplied, err := sp.undoRemoval(ctx, s)
-		if err != nil {
-			return err
+		if err == nil && isApplied {
+			paths[i] = sp.pathOf(ctx, s)
 		}
-		if isApplied {
-			p := sp.pathOf(ctx, s)
+		return err
+	})
+	keptPaths := map[string]bool{}
+	for _, p := range paths {
+		if p != "" {
 			keptPaths[p] = true
 			kept.Add(1, func() string { return p })
 		}
 	}
-	return sp.refillFolders(ctx, steps, keptPaths)
+	return cmp.Or(err, sp.refillFolders(ctx, steps, keptPaths))
 }
 
 // refillFolders brings back the files of other users into the folders that have returned from the trash. A
@@ -94,20 +120,20 @@ func (sp Space) refillFolders(ctx context.Context, steps []*catalog.RewindStep, 
 	if len(folders) == 0 {
 		return nil
 	}
-	for _, s := range steps {
-		if s.Kind != catalog.Remove || !s.EmptiesDir() {
-			continue
+	return forEachConcurrently(steps, func(_ int, s *catalog.RewindStep) error {
+		if !isSingleRemoval(s) {
+			return nil
 		}
 		dir, err := sp.files().Locate(ctx, s.Dir[:])
 		if err == nil && isWithinAny(dir.Path, folders) {
 			_, err = sp.undoRemoval(ctx, s)
 		}
-		if err != nil && !errors.Is(err, space.ErrNotFound) {
-			return err
-		}
-	}
-	return nil
+		return ignoreNotFound(err)
+	})
 }
+
+// isSingleRemoval reports whether a step removes another user's file from a folder that a later step removes.
+func isSingleRemoval(s *catalog.RewindStep) bool { return s.Kind == catalog.Remove && s.EmptiesDir() }
 
 // isWithinAny reports whether the absolute path p is one of the folders, or lies below one.
 func isWithinAny(p string, folders map[string]bool) bool {
@@ -144,9 +170,10 @@ func firstStepsOfRemovedNodes(steps []*catalog.RewindStep) (first []*catalog.Rew
 }
 
 // lacksContentAt reports whether a name in a directory belongs to a file that cannot be read, or to a
-// folder with such a file. It ignores the case of the name.
-func (sp Space) lacksContentAt(ctx context.Context, dir catalog.NodeID, name string) (bool, error) {
-	err := sp.checkReadableAt(ctx, dir, name)
+// folder with such a file. It ignores the case of the name. The semaphore readSlots limits how many files
+// in folders all concurrent calls check at once.
+func (sp Space) lacksContentAt(ctx context.Context, dir catalog.NodeID, name string, readSlots chan struct{}) (bool, error) {
+	err := sp.checkReadableAt(ctx, dir, name, readSlots)
 	switch {
 	case errors.Is(err, space.ErrContentUnavailable):
 		return true, nil
@@ -156,7 +183,7 @@ func (sp Space) lacksContentAt(ctx context.Context, dir catalog.NodeID, name str
 	return false, err
 }
 
-func (sp Space) checkReadableAt(ctx context.Context, dir catalog.NodeID, name string) error {
+func (sp Space) checkReadableAt(ctx context.Context, dir catalog.NodeID, name string, readSlots chan struct{}) error {
 	files, dirPath := sp.files(), "/"
 	if dir != catalog.RootNodeID {
 		info, err := files.Locate(ctx, dir[:])
@@ -173,13 +200,39 @@ func (sp Space) checkReadableAt(ctx context.Context, dir catalog.NodeID, name st
 	if !entry.IsDir {
 		return files.CheckReadable(ctx, p)
 	}
-	for file, err := range files.Find(ctx, p, catalog.FileQuery{}) {
+	return sp.checkFolderReadable(ctx, p, readSlots)
+}
+
+// checkFolderReadable checks the files below a folder concurrently. [space.ErrContentUnavailable] takes
+// precedence over the errors of other files.
+func (sp Space) checkFolderReadable(ctx context.Context, folder string, readSlots chan struct{}) error {
+	var checks errgroup.Group
+	var isMissing atomic.Bool
+	var listErr error
+	files := sp.files()
+	for file, err := range files.Find(ctx, folder, catalog.FileQuery{}) {
+		if isMissing.Load() {
+			break
+		}
 		if err == nil {
-			err = files.CheckReadable(ctx, file.Path)
+			err = slots.Acquire(ctx, readSlots)
 		}
-		if err != nil && !errors.Is(err, space.ErrNotFound) {
-			return err
+		if err != nil {
+			listErr = ignoreNotFound(err)
+			break
 		}
+		checks.Go(func() error {
+			defer func() { <-readSlots }()
+			err := files.CheckReadable(ctx, file.Path)
+			if errors.Is(err, space.ErrContentUnavailable) {
+				isMissing.Store(true)
+			}
+			return ignoreNotFound(err)
+		})
 	}
-	return nil
+	checkErr := checks.Wait()
+	if isMissing.Load() {
+		return space.ErrContentUnavailable
+	}
+	return cmp.Or(checkErr, listErr)
 }

@@ -1,10 +1,13 @@
 package rewind
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"path"
 	"slices"
+
+	"golang.org/x/sync/errgroup"
 
 	"redhen/appliance/files/space"
 	"redhen/raftnode/fsm/catalog"
@@ -23,6 +26,7 @@ type formerPlace struct {
 }
 
 // findFormerPlaces returns the places of the items that the rewind could share with their newer content.
+// It stops at the first error, because the rewind must not start without all places.
 func (sp Space) findFormerPlaces(ctx context.Context, r Request, steps []*catalog.RewindStep) (places []formerPlace, _ error) {
 	sharesAgain := r.Reopen.Deleted || r.Reopen.Moved
 	if !sharesAgain || sp.store.HasAllContents(ctx) {
@@ -32,11 +36,22 @@ func (sp Space) findFormerPlaces(ctx context.Context, r Request, steps []*catalo
 		if !changesContent(s) && s.Kind != catalog.Remove {
 			continue
 		}
-		item, err := sp.files().Locate(ctx, s.Node[:])
-		if err != nil && !errors.Is(err, space.ErrNotFound) {
-			return nil, err
-		}
-		places = append(places, formerPlace{step: s, path: item.Path})
+		places = append(places, formerPlace{step: s})
+	}
+	lookups, ctx := errgroup.WithContext(ctx)
+	lookups.SetLimit(space.MaxConcurrentWrites)
+	for i := range places {
+		lookups.Go(func() error {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			item, err := sp.files().Locate(ctx, places[i].step.Node[:])
+			places[i].path = item.Path
+			return ignoreNotFound(err)
+		})
+	}
+	if err := lookups.Wait(); err != nil {
+		return nil, err
 	}
 	return places, nil
 }
@@ -50,32 +65,40 @@ func (former formerPlace) mustGetBack(item space.Info) bool {
 }
 
 // putBackNewerContent returns the items that still have their newer content to their former places, and
-// corrects their paths in kept.
+// corrects their paths in kept. An error does not stop the handling of the other items.
 func (sp Space) putBackNewerContent(ctx context.Context, places []formerPlace, kept *catalog.RewindGroup) error {
-	for _, former := range places {
+	mustMove := make([]bool, len(places))
+	err := forEachConcurrently(places, func(i int, former formerPlace) error {
 		item, err := sp.files().Locate(ctx, former.step.Node[:])
-		if errors.Is(err, space.ErrNotFound) {
-			continue
+		mustMove[i] = err == nil && former.mustGetBack(item)
+		return ignoreNotFound(err)
+	})
+	// The items move in turn, because one can contain another, or need the same name.
+	for i, former := range places {
+		if mustMove[i] {
+			err = cmp.Or(err, sp.putBack(ctx, former, kept))
 		}
-		if err != nil {
-			return err
-		}
-		if !former.mustGetBack(item) {
-			continue
-		}
-		if former.path == "" {
-			if _, err := sp.files().Remove(ctx, item.Path, space.WriteOptions{}); err != nil {
-				return err
-			}
-			continue
-		}
-		movedTo, err := sp.moveBack(ctx, item.Path, former.path)
-		if err != nil {
-			return err
-		}
-		if i := slices.Index(kept.Paths, item.Path); i >= 0 {
-			kept.Paths[i] = movedTo
-		}
+	}
+	return err
+}
+
+// putBack returns one item to its former place. It looks the item up again, because the item may have
+// moved with its folder.
+func (sp Space) putBack(ctx context.Context, former formerPlace, kept *catalog.RewindGroup) error {
+	item, err := sp.files().Locate(ctx, former.step.Node[:])
+	if err != nil || !former.mustGetBack(item) {
+		return ignoreNotFound(err)
+	}
+	if former.path == "" {
+		_, err := sp.files().Remove(ctx, item.Path, space.WriteOptions{})
+		return err
+	}
+	movedTo, err := sp.moveBack(ctx, item.Path, former.path)
+	if err != nil {
+		return err
+	}
+	if i := slices.Index(kept.Paths, item.Path); i >= 0 {
+		kept.Paths[i] = movedTo
 	}
 	return nil
 }
