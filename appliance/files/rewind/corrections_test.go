@@ -233,3 +233,27 @@ func TestRefillFolders_HandlesManyFilesInTimeDespiteAnError(t *testing.T) {
 		}
 	})
 }
+
+func TestPutBackNewerContent_FindsAPlaceIfNamesAreTaken(t *testing.T) {
+	for _, tc := range []struct{ name, occupant, want string }{
+		{"same name", "/Private/a", "/Private/a (2)"},
+		{"name in another case", "/Private/A", "/Private/a (2)"},
+		{"folder in another case", "/PRIVATE/b", "/PRIVATE/a"},
+		{"file in place of the folder", "/Private", "/Private (2)/a"},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			withCorrectionEnv(t, func(t *testing.T, e correctionEnv) {
+				e.put("/Private/a", "")
+				file := e.step(catalog.Restore, "/Private/a")
+				places := e.formerPlaces(file)
+				e.move("/Private", "/Shared")
+				e.put(tc.occupant, "")
+
+				if err := e.putBackNewerContent(t.Context(), places, &catalog.RewindGroup{}); err != nil {
+					t.Error(err)
+				}
+				e.wantPath(file, tc.want)
+			})
+		})
+	}
+}

@@ -107,15 +107,16 @@ func (sp Space) putBack(ctx context.Context, former formerPlace, kept *catalog.R
 // if that is taken, and returns the new path.
 func (sp Space) moveBack(ctx context.Context, from, to string) (string, error) {
 	dir, name := space.Split(to)
-	if _, err := sp.files().EnsureFolder(ctx, dir); err != nil {
+	dir, err := sp.files().EnsureFolder(ctx, dir) // the folder's name may be taken too, or differ in case
+	if err != nil {
 		return "", err
 	}
-	for n := 2; n < maxNumberedNames; n++ {
+	for n := 1; n < maxNumberedNames; n++ {
+		to = space.Join(dir, space.NumberedName(name, n))
 		_, err := sp.files().Move(ctx, from, to, space.MoveOptions{})
-		if !errors.Is(err, space.ErrExists) {
+		if !errors.Is(err, space.ErrExists) && !errors.Is(err, space.ErrNameCollision) {
 			return to, err
 		}
-		to = space.Join(dir, space.NumberedName(name, n))
 	}
 	return "", space.ErrExists
 }
