@@ -257,3 +257,17 @@ func TestPutBackNewerContent_FindsAPlaceIfNamesAreTaken(t *testing.T) {
 		})
 	}
 }
+
+func TestPutBackNewerContent_LeavesAMembersFileInTheKeptFolder(t *testing.T) {
+	withCorrectionEnv(t, func(t *testing.T, e correctionEnv) {
+		e.put("/Trip/a", "")
+		file, folder := e.step(catalog.Remove, "/Trip/a"), e.step(catalog.Remove, "/Trip")
+		file.Phase = singleRemovalPhase
+		places := e.formerPlaces(file, folder)
+		e.move("/Trip", "/Trip (kept)")
+		e.put("/Trip/earlier", "") // the earlier folder, which may be shared, has taken the name back
+
+		testkit.Must(t, e.putBackNewerContent(t.Context(), places, &catalog.RewindGroup{}))
+		e.wantPath(file, "/Trip (kept)/a")
+	})
+}

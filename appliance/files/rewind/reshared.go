@@ -36,6 +36,9 @@ func (sp Space) findFormerPlaces(ctx context.Context, r Request, steps []*catalo
 		if !changesContent(s) && s.Kind != catalog.Remove {
 			continue
 		}
+		if isSingleRemoval(s) { // the file stays in its folder, whose former path may now be another folder's
+			continue
+		}
 		places = append(places, formerPlace{step: s})
 	}
 	lookups, ctx := errgroup.WithContext(ctx)
