@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"redhen/appliance/i18n"
+	"redhen/provision/ident"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/storage/kv"
 )
@@ -43,35 +44,40 @@ func memoryFor(files int64) int64 { return baseMemoryBytes + files*memoryBytesPe
 
 // countPieces returns the number of pieces in all lists that it can open.
 func (c *Circle) countPieces(ctx context.Context) int64 {
-	var pieces atomic.Int64
+	return c.sumOverLists(func(id ident.ShardID) (int64, error) {
+		list, err := c.lists.OpenState(ctx, id)
+		if err != nil {
+			return 0, err
+		}
+		return int64(list.PieceCount()), nil
+	})
+}
+
+// countFiles reads only a few pieces of each list. It omits the lists that it cannot read.
+func (c *Circle) countFiles(ctx context.Context) int64 {
+	return c.sumOverLists(func(id ident.ShardID) (files int64, err error) {
+		err = c.lists.View(ctx, id, func(r kv.Reader) error {
+			files = catalog.View{Reader: r}.Stats().FileCount
+			return nil
+		})
+		return files, err
+	})
+}
+
+// sumOverLists calls count concurrently for the list of each space, and adds up the successful results.
+func (c *Circle) sumOverLists(count func(ident.ShardID) (int64, error)) int64 {
+	var sum atomic.Int64
 	var counts errgroup.Group
 	counts.SetLimit(parallelCounts)
 	for id := range c.lists.Index.Spaces {
 		counts.Go(func() error {
-			list, err := c.lists.OpenState(ctx, id)
+			n, err := count(id)
 			if err == nil {
-				pieces.Add(int64(list.PieceCount()))
+				sum.Add(n)
 			}
 			return err
 		})
 	}
 	_ = counts.Wait() // the restore reports damage
-	return pieces.Load()
-}
-
-// countFiles reads only a few pieces of each list. It omits the lists that it cannot read.
-func (c *Circle) countFiles(ctx context.Context) int64 {
-	var files atomic.Int64
-	var counts errgroup.Group
-	counts.SetLimit(parallelCounts)
-	for id := range c.lists.Index.Spaces {
-		counts.Go(func() error {
-			return c.lists.View(ctx, id, func(r kv.Reader) error {
-				files.Add(catalog.View{Reader: r}.Stats().FileCount)
-				return nil
-			})
-		})
-	}
-	_ = counts.Wait() // the restore reports damage
-	return files.Load()
+	return sum.Load()
 }
