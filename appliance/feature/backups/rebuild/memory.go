@@ -18,7 +18,8 @@ const (
 	baseMemoryBytes    = 68 << 20
 	memoryBytesPerFile = 600
 	parallelCounts     = 8
-	// maxFilesPerPiece is more than a piece of a list has room for. A usual piece describes about 80 files.
+	// maxFilesPerPiece is an upper bound for the average over a list, which is usually about 80. A keyed
+	// hash decides where a piece ends, so a single piece can describe more files.
 	maxFilesPerPiece = 1000
 )
 
