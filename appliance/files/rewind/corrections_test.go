@@ -35,6 +35,7 @@ type remoteStore struct {
 	unusedMethods
 	delay       time.Duration
 	failingNode catalog.NodeID
+	hangingNode catalog.NodeID
 }
 
 // unusedMethods completes [Store]. Its methods are one level deeper, so those of spacetest take precedence.
@@ -45,6 +46,9 @@ func (*remoteStore) IsContentAvailable(context.Context, manifest.Content) bool {
 
 func (s *remoteStore) Locate(ctx context.Context, prefix []byte) (catalog.SearchResult, error) {
 	time.Sleep(s.delay)
+	if catalog.NodeID(prefix) == s.hangingNode {
+		<-ctx.Done()
+	}
 	if catalog.NodeID(prefix) == s.failingNode {
 		return catalog.SearchResult{}, errLookup
 	}
@@ -71,7 +75,7 @@ type correctionEnv struct {
 
 func withCorrectionEnv(t *testing.T, fn func(*testing.T, correctionEnv)) {
 	synctest.Test(t, func(t *testing.T) {
-		remote := &remoteStore{Store: spacetest.New(t), failingNode: catalog.NodeID{0xff}}
+		remote := &remoteStore{Store: spacetest.New(t), failingNode: catalog.NodeID{0xff}, hangingNode: catalog.NodeID{0xff}}
 		fn(t, correctionEnv{Space: Space{store: remote, user: "ada"}, t: t, remote: remote})
 	})
 }
@@ -269,5 +273,22 @@ func TestPutBackNewerContent_LeavesAMembersFileInTheKeptFolder(t *testing.T) {
 
 		testkit.Must(t, e.putBackNewerContent(t.Context(), places, &catalog.RewindGroup{}))
 		e.wantPath(file, "/Trip (kept)/a")
+	})
+}
+
+func TestApplyCorrections_PutsContentBackAfterTheFirstCorrectionTimesOut(t *testing.T) {
+	withCorrectionEnv(t, func(t *testing.T, e correctionEnv) {
+		e.put("/Private/a", "")
+		e.put("/Slow/b", "")
+		file, removal := e.step(catalog.Restore, "/Private/a"), e.remove("/Slow/b")
+		places := e.formerPlaces(file)
+		e.move("/Private/a", "/Shared/a")
+		e.remote.hangingNode = removal.Dir
+
+		err := e.applyCorrections(t.Context(), []*catalog.RewindStep{removal, file}, places, &catalog.RewindGroup{})
+		if !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("got %v, want a timeout", err)
+		}
+		e.wantPath(file, "/Private/a")
 	})
 }

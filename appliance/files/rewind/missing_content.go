@@ -19,7 +19,7 @@ import (
 // replaced an intact file, the intact content would expire. A version that waits for an offline box or
 // an absent backup counts as missing too, because neither may return.
 
-// keepTimeout limits how long a rewind may take to correct its steps for missing content.
+// keepTimeout limits how long each of a rewind's corrections for missing content may take.
 const keepTimeout = 30 * time.Minute
 
 // errContentMissing means that a file keeps its content, because its earlier content cannot be read.
@@ -62,6 +62,19 @@ func (sp Space) applyStep(ctx context.Context, s *catalog.RewindStep) (isApplied
 func (sp Space) write(ctx context.Context, op catalog.Op) (isApplied bool, _ error) {
 	out, _, err := sp.store.Write(ctx, sp.user, op, 0)
 	return !out.Status.IsRejected(), space.MapStoreError(err)
+}
+
+// applyCorrections corrects the steps for missing content, even if ctx has ended. Each correction has its
+// own time limit, so that slow reads in the first one cannot leave newer content shared.
+func (sp Space) applyCorrections(ctx context.Context, steps []*catalog.RewindStep, places []formerPlace, kept *catalog.RewindGroup) error {
+	ctx = context.WithoutCancel(ctx)
+	keepCtx, cancelKeep := context.WithTimeout(ctx, keepTimeout)
+	defer cancelKeep()
+	err := sp.keepReplacedFiles(keepCtx, steps, kept)
+
+	putBackCtx, cancelPutBack := context.WithTimeout(ctx, keepTimeout)
+	defer cancelPutBack()
+	return cmp.Or(err, sp.putBackNewerContent(putBackCtx, places, kept))
 }
 
 // forEachConcurrently calls fn for all items, even if some calls fail, and returns the first error. At a

@@ -269,9 +269,7 @@ func (sp Space) Rewind(ctx context.Context, r Request, progress func(done, total
 	total := res.Restored.Count + res.Reverted.Count + res.Moved.Count + res.Updated.Count + res.Removed.Count + res.Skipped.Count
 	err = sp.applySteps(ctx, steps, &res, progress)
 	// The corrections also follow an error, because the next plan would not know what these steps have done.
-	keepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), keepTimeout)
-	defer cancel()
-	err = cmp.Or(err, sp.keepReplacedFiles(keepCtx, steps, &res.Damaged), sp.putBackNewerContent(keepCtx, formerPlaces, &res.Damaged))
+	err = cmp.Or(err, sp.applyCorrections(ctx, steps, formerPlaces, &res.Damaged))
 	res.ChangeCount = max(total-res.Skipped.Count-res.Damaged.Count, 0)
 	res.Undo.PreviewedAt = sp.service.endMillisecond()
 	if err == nil && res.Damaged.Count == 0 {
