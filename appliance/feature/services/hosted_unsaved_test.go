@@ -9,11 +9,14 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/services/hosting"
 	"redhen/appliance/feature/services/service"
 	"redhen/appliance/feature/services/snapshot"
 	"redhen/appliance/health/status"
+	"redhen/provision/atomicfile"
 	"redhen/provision/statedir"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -162,4 +165,47 @@ func restartAfter(e hostedEnv, step func(hostedEnv)) {
 	step(e)
 	e.mill.Start()
 	e.WaitSettled()
+}
+
+func TestHosted_KeepsUnsavedChangesFor30DaysAfterNoticingANewKeeper(t *testing.T) {
+	withHostedService(t, 2, func(t *testing.T, e hostedEnv) {
+		e.stopUnsaved()
+		e.machines["mill"].MemoryBytes = hosting.BoxMemoryMiB << 20
+		e.restartMill()
+		consentFile := filepath.Join(e.mill.StateDir, statedir.HostingConsentFile)
+		consents := testkit.Value(os.ReadFile(consentFile))
+		e.giveMillToZoe()
+		age := func(e hostedEnv) { e.must(os.Chtimes(e.millsRunFile(), time.Time{}, time.Now().AddDate(0, -2, 0))) }
+		hasDisk := func() bool {
+			time.Sleep(5 * time.Second)
+			disks, _ := e.runtime(e.mill).Disks()
+			return disks[e.service.String()+"-data"] != 0
+		}
+
+		// The box starts with the hosting files of two months ago, and already knows its new keeper.
+		restartAfter(e, func(e hostedEnv) {
+			e.must(atomicfile.WriteWithBackup(consentFile, consents))
+			age(e)
+		})
+		if !hasDisk() {
+			t.Fatal("the only copy of the changes was deleted at once")
+		}
+		restartAfter(e, age)
+		if hasDisk() {
+			t.Error("the box still has the disk two months after it noticed its new keeper")
+		}
+	})
+}
+
+// giveMillToZoe makes a new user the keeper of mill.
+func (e hostedEnv) giveMillToZoe() {
+	e.mill.AddAccount("zoe")
+	e.mill.LoggedInBrowser("zoe")
+	zoe := testkit.Value(e.mill.Circle().Account("zoe")).ID
+	miller := testkit.Value(e.mill.Circle().Account(e.mill.KeeperLogin)).ID
+	ctx, handover := e.T.Context(), handoverManagerOf(e.mill)
+	testkit.Value(handover.OfferBox(ctx, miller, e.mill.ID(), zoe, appliancetest.PasswordFor(e.mill.KeeperLogin)))
+	offer := testkit.Value(handover.State()).PendingTransfers[0]
+	testkit.Value(handover.Sign(ctx, zoe, offer.ID, appliancetest.PasswordFor("zoe")))
+	e.await(e.mill, hosting.StateNotAllowed, hosting.ProblemMemory)
 }

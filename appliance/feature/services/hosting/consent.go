@@ -103,12 +103,20 @@ func (h *Host) store(answer consent) error {
 	} else {
 		list = append(list, answer)
 	}
+	if err := h.writeConsents(list); err != nil {
+		return err
+	}
+	sleep.Wake(h.wake)
+	return nil
+}
+
+// writeConsents replaces all answers. It must be called with h.mu held.
+func (h *Host) writeConsents(list []consent) error {
 	content, _ := json.Marshal(list) // a consent has no types that could fail
 	if err := atomicfile.WriteWithBackup(h.consentFile(), content); err != nil {
 		return fmt.Errorf("store the consent to host services: %w", err)
 	}
 	h.consents = list
-	sleep.Wake(h.wake)
 	return nil
 }
 

@@ -2,6 +2,7 @@ package hosting
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"redhen/appliance/feature/services/service"
@@ -39,6 +40,32 @@ func (h *Host) mustExtendRetention(s service.Service, run runFile) bool {
 	return h.cfg.Machine.Runtime.Check() != nil // nobody can save the changes meanwhile
 }
 
+// noticeNewKeeper makes unsavedRetention begin for the services that a former keeper has allowed,
+// because the box may have been off since long before it got its new keeper. It then forgets those
+// consents, so that the period begins only once.
+func (h *Host) noticeNewKeeper() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	keeper := h.cfg.Keeper()
+	remaining := slices.Clone(h.consents)
+	for i, c := range slices.Backward(h.consents) {
+		run := h.cfg.runFile(c.Service)
+		if c.Keeper != keeper && !c.IsDeclined && run.exists() {
+			run.touch()
+			remaining = slices.Delete(remaining, i, i+1)
+		}
+	}
+	if len(remaining) == len(h.consents) {
+		return
+	}
+	if keeper == "" { // the box does not know its keeper, so the consents may still be valid
+		return
+	}
+	if err := h.writeConsents(remaining); err != nil {
+		h.cfg.Logger.Warn("cannot forget the consent of a former keeper", "err", err)
+	}
+}
+
 // removeUnusedDisks deletes the disks of the services that are not among the targets, except for the
 // data disks that are within unsavedRetention.
 func (h *Host) removeUnusedDisks(targets map[ident.ShardID]target) {
@@ -48,6 +75,7 @@ func (h *Host) removeUnusedDisks(targets map[ident.ShardID]target) {
 		}
 	}
 	h.lastTargets = targets
+	h.noticeNewKeeper()
 	h.extendRetention()
 	disks, _ := h.cfg.Machine.Runtime.Disks() // the next call tries again
 	for name := range disks {
