@@ -39,6 +39,8 @@ type faultyProgram struct {
 	isDiskFull atomic.Bool // no box has room for another disk
 	isOff      atomic.Bool // hosting is turned off at every box
 	isLagging  atomic.Bool // the boxes do not pass changes of the record to their workers
+
+	openedDisks atomic.Int64 // counts the calls of OpenDisk at all boxes
 }
 
 type programRun struct {
@@ -70,6 +72,7 @@ type slowRuntime struct {
 }
 
 func (r slowRuntime) OpenDisk(name string, size int64) (hosting.Disk, error) {
+	r.program.openedDisks.Add(1)
 	if r.program.isDiskFull.Load() {
 		return nil, container.ErrBoxDiskFull
 	}

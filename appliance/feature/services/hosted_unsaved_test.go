@@ -17,6 +17,8 @@ import (
 	"redhen/provision/atomicfile"
 	"redhen/provision/statedir"
 	"redhen/provision/testtier/testkit"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -208,4 +210,40 @@ func (e hostedEnv) giveMillToZoe() {
 	offer := testkit.Value(handover.State()).PendingTransfers[0]
 	testkit.Value(handover.Sign(ctx, zoe, offer.ID, appliancetest.PasswordFor("zoe")))
 	e.await(e.mill, hosting.StateNotAllowed, hosting.ProblemMemory)
+}
+
+func TestHosted_PausesBetweenSavingTasksWhileTheOtherHouseIsOffline(t *testing.T) {
+	withHostedService(t, 2, func(t *testing.T, e hostedEnv) {
+		e.consent(e.oak)
+		e.waitUntilSaved(e.oak)
+		e.change(func(p *circlestate.Program) { p.IsStopped = true })
+		time.Sleep(time.Minute)
+		runFile := filepath.Join(e.oak.StateDir, statedir.ServicesDir, e.service.String()+statedir.SuffixServiceRun)
+		restartWithRun := func(id string) {
+			e.oak.Stop()
+			e.must(os.WriteFile(runFile, []byte(id), 0o600))
+			e.oak.Start()
+			time.Sleep(time.Minute)
+		}
+		restartWithRun("") // a saving task stores the last snapshot
+
+		// The other house goes offline before such a task has released the lease.
+		const runID = "run-of-the-saving-task"
+		held := catalog.Object{Name: catalog.LeaseName, ETag: "box-" + string(e.oak.ID()) + "." + runID}
+		testkit.Value(e.oak.RaftNode().Space(e.service).WriteObjects(t.Context(), "", raftnode.ObjectWrite{Put: &held}))
+		e.mill.Stop()
+		restartWithRun(runID)
+
+		before := e.program.openedDisks.Load()
+		time.Sleep(time.Minute)
+		if n := e.program.openedDisks.Load() - before; n > 6 {
+			t.Errorf("the box has opened disks %d times in a minute", n)
+		}
+		e.mill.Start()
+		e.WaitSettled()
+		time.Sleep(2 * time.Minute)
+		if _, err := os.Stat(runFile); err == nil {
+			t.Error("the run file is still there after the other house has returned")
+		}
+	})
 }

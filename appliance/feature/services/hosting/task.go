@@ -15,6 +15,9 @@ import (
 // ErrNotSaved means that a command has changed the data at one box, which cannot save it at the moment.
 var ErrNotSaved = errors.New("the changes of the command are not saved")
 
+// saveAgainDelay is the pause between two tasks that save the same stopped program.
+const saveAgainDelay = 30 * time.Second
+
 // task is what a worker does once with the lease and the working copy, instead of running the program.
 // The worker first carries out pending changes of the settings, and afterwards saves the data.
 type task struct {
@@ -24,6 +27,7 @@ type task struct {
 	// savesChanges marks the task that saves what an earlier worker has left unsaved. Unlike the other
 	// tasks, it tries until it succeeds.
 	savesChanges bool
+	delay        time.Duration // how long the worker waits before it begins
 
 	started, done chan struct{}
 	err           error // set before done is closed
@@ -32,6 +36,16 @@ type task struct {
 
 func newTask() *task {
 	return &task{started: make(chan struct{}), done: make(chan struct{}), err: ErrBusy}
+}
+
+// newSavingTask returns a task with savesChanges. previous is the service's last task, and may be nil.
+func newSavingTask(previous *task) *task {
+	t := newTask()
+	t.savesChanges = true
+	if previous.isSaving() { // it has left the run file, for example because it could not release the lease
+		t.delay = saveAgainDelay
+	}
+	return t
 }
 
 // plan reports whether this box should have a worker for a target, and returns the worker's task, which
@@ -52,8 +66,7 @@ func (h *Host) plan(t target) (isWanted bool, _ *task) {
 	case current.isSaving() && !current.isDone && h.cfg.runFile(id).exists():
 		return true, current // also after a change of the settings
 	case h.workers[id] == nil && h.cfg.runFile(id).exists():
-		current = newTask()
-		current.savesChanges = true
+		current = newSavingTask(current)
 		h.tasks[id] = current
 	case !h.cfg.readLastRun(id).hasFilesFor(t.Service.Program):
 		delete(h.tasks, id)

@@ -101,6 +101,7 @@ func (w *worker) run() {
 	s := &supervisor.Supervisor{Call: w.call, Execute: w.execute, Runs: w.runs, Logger: w.log}
 	if w.task != nil {
 		s.Execute = w.executeTask
+		_ = sleep.For(w.ctx, w.task.delay) // the loops below check w.ctx
 	}
 	s.Uptime = func() time.Duration { return time.Since(w.started) } // a box is never suspended
 	w.runner = w.cfg.Attach(Attachment{
