@@ -247,3 +247,28 @@ func TestHosted_PausesBetweenSavingTasksWhileTheOtherHouseIsOffline(t *testing.T
 		}
 	})
 }
+
+func TestHosted_ReportsUnsavedChangesWithoutEnoughMemory(t *testing.T) {
+	withHostedService(t, 2, func(t *testing.T, e hostedEnv) {
+		e.stopUnsaved()
+		memory := e.machines["mill"].MemoryBytes
+		e.machines["mill"].MemoryBytes = hosting.BoxMemoryMiB << 20
+		e.restartMill()
+		time.Sleep(hosting.MaxUnsavedTime)
+		for _, box := range e.Boxes() {
+			if !e.hasFault(box, status.CodeServiceUnsaved) {
+				t.Errorf("the unsaved changes are no fault at %s", box.Name)
+			}
+		}
+		e.machines["mill"].MemoryBytes = memory
+		e.restartMill()
+		e.wantSavedWithRoom()
+
+		e.machines["mill"].MemoryBytes = hosting.BoxMemoryMiB << 20
+		e.restartMill()
+		time.Sleep(hosting.MaxUnsavedTime)
+		if e.hasFault(e.oak, status.CodeServiceUnsaved) {
+			t.Error("a saved program is a fault")
+		}
+	})
+}

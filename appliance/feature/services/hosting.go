@@ -32,7 +32,7 @@ func (m *Module) newProgramHost() *hosting.Host {
 		CircleBarrier:   m.core.Node.ReadBarrier,
 		Keeper:          func() ident.AccountID { return m.core.OwnRosterEntry().KeeperID },
 		Store:           func(id ident.ShardID) objects.Store { return service.Objects(m.core.Node.Space(id)) },
-		Attach:          m.Host.Attach,
+		Attach:          func(a hosting.Attachment) hosting.Runner { return m.Host.Attach(a) }, // m.Host is created later
 		LastLockout:     func() uint64 { return m.core.Circle.Roster().LastLockoutRev() },
 		Addresses:       m.programAddresses,
 		IsAbandonedName: m.isAbandonedName,

@@ -54,8 +54,8 @@ func New(c *core.Core, options Options, _ *files.Module, sites *sitehost.Module,
 	m := &Module{core: c, options: options, sites: sites, buckets: storage}
 	m.Registry = service.NewRegistry(sites.Sites, c.BoxID, c.Vault).WithPublicNames(m.publicNames)
 	m.openOIDCProvider()
-	m.Host = m.newServiceHost()
 	m.ProgramHost = m.newProgramHost()
+	m.Host = m.newServiceHost()
 	m.programManager = m.newProgramManager()
 	m.programWatcher = program.NewWatcher(m.programManager, c.Node.CircleChanged)
 	sites.ServeServices(m.Host, m.findRunner)
@@ -135,6 +135,8 @@ func (m *Module) newServiceHost() *servicehost.Host {
 		Bucket:       m.leaseBucket,
 		IsExcluded:   m.core.Circle.IsBoxExcluded,
 		Throttle:     m.core.Gateway.ThrottleVisitor,
+
+		HasBlockedChanges: m.ProgramHost.HasBlockedChanges,
 		UsesHeartbeats: func() bool {
 			space, err := m.core.DiskSpace()
 			return m.core.Node.CircleFormatLevel() >= lease.HeartbeatMinFormatLevel && (err != nil || !space.IsFull())

@@ -82,8 +82,9 @@ type Runner interface {
 
 // Host runs hosted services on one box. It is safe for concurrent use.
 type Host struct {
-	cfg  Config
-	wake chan struct{} // makes Run compare the workers with the consents
+	cfg     Config
+	started time.Time
+	wake    chan struct{} // makes Run compare the workers with the consents
 
 	commands slots.Counter[ident.ShardID]
 
@@ -100,6 +101,7 @@ type Host struct {
 // New returns a Host and registers its endpoint for other boxes.
 func New(cfg Config) *Host {
 	h := &Host{cfg: cfg, wake: make(chan struct{}, 1), workers: map[ident.ShardID]*worker{}, logs: map[ident.ShardID]*logBuffer{}}
+	h.started = time.Now()
 	h.pauses = map[ident.ShardID]int{}
 	h.tasks = map[ident.ShardID]*task{}
 	h.consents = h.readConsents()

@@ -215,6 +215,20 @@ func (h *Host) HasUnsavedData() bool {
 	return slices.ContainsFunc(workers, func(w *worker) bool { return w.hasFailedToSave() && h.isHosted(w.id) })
 }
 
+// HasBlockedChanges reports whether this box may have unsaved changes of a service that it is allowed
+// to host but cannot, for example for lack of memory. Like a worker, it allows MaxUnsavedTime after
+// the box has started.
+func (h *Host) HasBlockedChanges(id ident.ShardID) bool {
+	if time.Since(h.started) < MaxUnsavedTime {
+		return false
+	}
+	if h.worker(id) != nil || !h.cfg.runFile(id).exists() { // a worker reports its own changes
+		return false
+	}
+	targets, _, _ := h.targets() // without the list of services, there is no fault either
+	return targets[id].problem != ""
+}
+
 func (w *worker) hasFailedToSave() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -118,5 +118,10 @@ func (h *Host) controlLocal(method string, id ident.ShardID) (list []lease.Runne
 		status.IsUnsaved = runner.isUnsaved != nil && runner.isUnsaved()
 		list = append(list, status)
 	}
+	// A box that cannot host a service has no runner to report its unsaved changes. A failed runner
+	// counts neither as a standby nor as the holder of the lease.
+	if method == http.MethodGet && h.cfg.HasBlockedChanges(id) {
+		list = append(list, lease.RunnerStatus{RunnerID: h.hostedRunnerID(), Box: h.box, State: lease.StateFailed, IsUnsaved: true})
+	}
 	return list
 }

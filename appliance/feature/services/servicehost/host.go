@@ -71,6 +71,8 @@ type Config struct {
 	CheckPublicName func() error
 	// IsExcluded reports whether the box knows that it has split off or was declared stolen.
 	IsExcluded func() bool
+	// HasBlockedChanges implements [hosting.Host.HasBlockedChanges].
+	HasBlockedChanges func(ident.ShardID) bool
 	// Identify returns what a service is told about a user.
 	Identify func(service.Service, ident.AccountID) (Identity, error)
 	// Throttle waits until n more bytes for a visitor may use this house's uplink.

@@ -15,10 +15,13 @@ import (
 func (h *Host) Attach(p hosting.Attachment) hosting.Runner {
 	id := p.Service().ID
 	runner := &connectedRunner{
-		service: id, agent: h.newAgent(id, "box-"+string(h.box), objects.Author), program: programTransport(p.Dial), isUnsaved: p.IsUnsaved,
+		service: id, agent: h.newAgent(id, h.hostedRunnerID(), objects.Author), program: programTransport(p.Dial), isUnsaved: p.IsUnsaved,
 	}
 	return hostedRunner{h, runner, p, h.register(runner)}
 }
+
+// hostedRunnerID returns the ID that this box has as a runner of hosted services.
+func (h *Host) hostedRunnerID() string { return "box-" + string(h.box) }
 
 // hostedRunner implements [hosting.Runner].
 type hostedRunner struct {
