@@ -15,6 +15,11 @@ const (
 	// about 20 kB in flight, so together they fill 40 Mbit/s at a round-trip time of 60 ms.
 	dataConnCount = 16
 	dialTimeout   = 10 * time.Second
+	// Once minConnCount connections are open, the others have lateDialRounds round trips to follow, and
+	// at least minLateDialWait, because on a short path a handshake mostly waits for the processor.
+	minConnCount    = 1 + dataConnCount/2
+	lateDialRounds  = 2
+	minLateDialWait = time.Second
 	// minPacketOverhead is a lower bound on the bytes of a QUIC packet that are not stream data.
 	minPacketOverhead = 26
 )
@@ -42,26 +47,20 @@ type dataConn struct {
 	payloadSent int64     // estimate of the bytes that had been sent when backlog was computed
 }
 
-// dialPool opens a pool with one user, the caller.
+// dialPool opens a pool with one user, the caller. On a lossy line, some of the handshakes are likely
+// to stall, so the pool does without a few connections instead of waiting for them.
 func dialPool(ctx context.Context, dial DialFunc, link *quic.Conn) (*pool, error) {
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-	defer cancel()
 	p := &pool{users: 1}
 	p.ctx, p.close = context.WithCancel(link.Context())
-	conns := make([]*quic.Conn, 1+dataConnCount)
-	errs := make([]error, len(conns))
-	var wg sync.WaitGroup
-	for i := range conns {
-		wg.Go(func() {
-			if conns[i], errs[i] = dial(ctx, link); errs[i] == nil {
-				context.AfterFunc(p.ctx, func() { conns[i].CloseWithError(0, "") })
-				context.AfterFunc(conns[i].Context(), p.close)
-			}
-		})
-		time.Sleep(link.ConnectionStats().SmoothedRTT / dataConnCount) // a burst could overflow a queue
-	}
-	wg.Wait()
-	if err := errors.Join(errs...); err != nil {
+	conns, err := dialMost(ctx, link.ConnectionStats().SmoothedRTT, func(ctx context.Context) (*quic.Conn, error) {
+		conn, err := dial(ctx, link)
+		if err == nil {
+			context.AfterFunc(p.ctx, func() { conn.CloseWithError(0, "") })
+			context.AfterFunc(conn.Context(), p.close)
+		}
+		return conn, err
+	})
+	if err != nil {
 		p.close()
 		return nil, err
 	}
@@ -70,6 +69,40 @@ func dialPool(ctx context.Context, dial DialFunc, link *quic.Conn) (*pool, error
 		p.dataConns = append(p.dataConns, &dataConn{Conn: conn})
 	}
 	return p, nil
+}
+
+// dialMost dials the connections of a pool within one round trip, and returns those that it could
+// open. It fails if they are fewer than minConnCount.
+func dialMost(ctx context.Context, rtt time.Duration, dial func(context.Context) (*quic.Conn, error)) ([]*quic.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	var (
+		wg    sync.WaitGroup
+		mu    sync.Mutex // guards conns and errs
+		conns []*quic.Conn
+		errs  []error
+	)
+	for range 1 + dataConnCount {
+		wg.Go(func() {
+			conn, err := dial(ctx)
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				errs = append(errs, err)
+				return
+			}
+			conns = append(conns, conn)
+			if len(conns) == minConnCount {
+				time.AfterFunc(max(lateDialRounds*rtt, minLateDialWait), cancel)
+			}
+		})
+		time.Sleep(rtt / dataConnCount) // a burst could overflow a queue
+	}
+	wg.Wait()
+	if len(conns) < minConnCount {
+		return nil, errors.Join(errs...)
+	}
+	return conns, nil
 }
 
 // release removes a user, and closes the pool if it was the last one.
