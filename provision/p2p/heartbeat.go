@@ -22,6 +22,9 @@ const (
 	heartbeatProtocol   = "/redhen/beat/1"
 	maxMissedHeartbeats = 3 // missed heartbeats after which a connection is dead
 	maxHeartbeatSize    = 64
+	// minHeartbeatRounds is the number of round trips for which a heartbeat waits at least. QUIC doubles
+	// its wait before each retransmission (RFC 9002, section 6.2.1), so that is enough for three of them.
+	minHeartbeatRounds = 10
 )
 
 // heartbeatRequest is a liveness probe on a connection. The peer answers with a [heartbeatReply].
@@ -204,7 +207,7 @@ func (h *Host) runHeartbeatStream(ctx context.Context, c network.Conn, st *connH
 	}
 	for seq := uint64(1); ; seq++ {
 		sent := time.Now()
-		s.SetDeadline(sent.Add(timeout))
+		s.SetDeadline(sent.Add(extendForLongPath(timeout, s)))
 		h.setHeartbeatSentAt(st, sent)
 		if err := wire.Write(s, heartbeatRequest{seq}); err != nil {
 			return err
@@ -225,6 +228,16 @@ func (h *Host) runHeartbeatStream(ctx context.Context, c network.Conn, st *connH
 			return ctx.Err()
 		}
 	}
+}
+
+// extendForLongPath returns how long to wait for the reply to a heartbeat on s. That is longer than
+// timeout on a path such as a satellite line, but at most three times as long.
+func extendForLongPath(timeout time.Duration, s Stream) time.Duration {
+	conn := QUICConn(s)
+	if conn == nil {
+		return timeout
+	}
+	return min(max(timeout, minHeartbeatRounds*conn.ConnectionStats().MinRTT), 3*timeout)
 }
 
 // recordHeartbeatReply records the round-trip time from a heartbeat reply, and raw, the encoded

@@ -67,3 +67,28 @@ func sendByteEverySecond(t *testing.T, from, to *Box) {
 		}
 	}()
 }
+
+// TestHeartbeat_WaitsForRetransmissionsOnLongPath uses the round-trip time of a satellite line, on
+// which three heartbeat intervals leave time for only two retransmissions.
+func TestHeartbeat_WaitsForRetransmissionsOnLongPath(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := New(Config{OneWayLatency: 300 * time.Millisecond})
+		machineB := n.AddMachine()
+		a, b := startEchoBox(t, n.AddMachine(), 1), startEchoBox(t, machineB, 2)
+		FormCircle(t, a, b)
+		waitForLinkState(t, a, b, p2p.LinkDirect, time.Minute)
+		time.Sleep(time.Minute) // the hosts close redundant connections
+		since := linkTo(a, b).StateChangedAt
+
+		machineB.SetUnplugged(true)
+		time.Sleep(3500 * time.Millisecond)
+		machineB.SetUnplugged(false)
+		time.Sleep(20 * time.Second)
+		if !linkTo(a, b).StateChangedAt.Equal(since) {
+			t.Error("the loss of a few packets has ended the link")
+		}
+
+		machineB.SetUnplugged(true)
+		waitForLinkState(t, a, b, p2p.LinkDown, 8*time.Second)
+	})
+}
