@@ -36,12 +36,13 @@ type remoteStore struct {
 	delay       time.Duration
 	failingNode catalog.NodeID
 	hangingNode catalog.NodeID
+	isComplete  bool // a house with all contents is still online
 }
 
 // unusedMethods completes [Store]. Its methods are one level deeper, so those of spacetest take precedence.
 type unusedMethods struct{ Store }
 
-func (*remoteStore) HasAllContents(context.Context) bool                       { return false }
+func (s *remoteStore) HasAllContents(context.Context) bool                     { return s.isComplete }
 func (*remoteStore) IsContentAvailable(context.Context, manifest.Content) bool { return false }
 
 func (s *remoteStore) Locate(ctx context.Context, prefix []byte) (catalog.SearchResult, error) {
@@ -154,6 +155,20 @@ func TestPutBackNewerContent_HandlesManyFilesInTime(t *testing.T) {
 			t.Error(err)
 		}
 		e.wantPath(last, "/Private/"+last.Name)
+	})
+}
+
+func TestPutBackNewerContent_WorksIfAHouseGoesOfflineDuringTheRewind(t *testing.T) {
+	withCorrectionEnv(t, func(t *testing.T, e correctionEnv) {
+		e.put("/Private/a", "")
+		a := e.step(catalog.Restore, "/Private/a")
+		e.remote.isComplete = true
+		places := e.formerPlaces(a)
+		e.move("/Private/a", "/Shared/a")
+		e.remote.isComplete = false
+
+		testkit.Must(t, e.putBackNewerContent(t.Context(), places, &catalog.RewindGroup{}))
+		e.wantPath(a, "/Private/a")
 	})
 }
 

@@ -26,10 +26,12 @@ type formerPlace struct {
 }
 
 // findFormerPlaces returns the places of the items that the rewind could share with their newer content.
-// It stops at the first error, because the rewind must not start without all places.
+// It does so even if no content is missing yet, because a house can go offline during the rewind, and
+// the rewind can be interrupted. It stops at the first error, because the rewind must not start without
+// all places.
 func (sp Space) findFormerPlaces(ctx context.Context, r Request, steps []*catalog.RewindStep) (places []formerPlace, _ error) {
 	sharesAgain := r.Reopen.Deleted || r.Reopen.Moved
-	if !sharesAgain || sp.store.HasAllContents(ctx) {
+	if !sharesAgain {
 		return nil, nil
 	}
 	for _, s := range steps {
