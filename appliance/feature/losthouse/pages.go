@@ -102,15 +102,31 @@ func (p *Pages) handleDecideRejoin(q *page.Request, f *page.Form) error {
 }
 
 // rejoinCards returns a card for each box that asks to rejoin the circle.
-func (p *Pages) rejoinCards(q *page.Request, _ status.Report) (list []page.ActionCard) {
-	buttonText := q.Translate("home.waiting.link")
+func (p *Pages) rejoinCards(q *page.Request, r status.Report) (list []page.ActionCard) {
 	for _, b := range p.RejoinManager.PendingRequests() {
 		if b.IsReleaseTooOld {
 			continue // the box must be updated before it can be approved; the status report mentions it
 		}
-		list = append(list, page.ActionCard{Key: "returns " + string(b.Box), ButtonPath: "/circle/home", ButtonLabel: buttonText, ReplacedFaultCode: status.CodeRejoinRequested,
-			Urgency: page.UrgencyWaiting,
-			Heading: q.Translate("returns.head", "box", b.BoxName), Text: q.Translate("returns.text", "box", b.BoxName, "house", b.HouseName)})
+		list = append(list, rejoinCard(q, b, r))
 	}
 	return list
+}
+
+// rejoinCard returns the card of one request. It is as grave as the warning that changes are lost unless
+// this box comes back, because a phone shows only one card, and approving the request saves the changes.
+func rejoinCard(q *page.Request, b rejoin.Request, r status.Report) page.ActionCard {
+	card := page.ActionCard{
+		Key:               "returns " + string(b.Box),
+		Urgency:           page.UrgencyWaiting,
+		Heading:           q.Translate("returns.head", "box", b.BoxName),
+		Text:              q.Translate("returns.text", "box", b.BoxName, "house", b.HouseName),
+		ButtonPath:        "/circle/home",
+		ButtonLabel:       q.Translate("home.waiting.link"),
+		ReplacedFaultCode: status.CodeRejoinRequested,
+	}
+	if missing := r.DescribeStranded(q.Translator, b.HouseName, b.BoxName); missing != "" {
+		card.Urgency = page.UrgencyDanger
+		card.Text += missing
+	}
+	return card
 }
