@@ -264,7 +264,7 @@ func (p *phoneBrowser) scanQRCode() string {
 	p.runActions("look at the code", chromedp.ScrollIntoView("figure.qr"))
 	ctx, cancel := context.WithTimeout(p.ctx, pageTimeout)
 	defer cancel()
-	png, err := chromedp.Run(ctx, chromedp.CaptureScreenshot())
+	png, err := chromium.Screenshot(ctx)
 	if err != nil {
 		p.failWithPage("take a picture: " + err.Error())
 	}

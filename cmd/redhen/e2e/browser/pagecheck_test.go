@@ -12,6 +12,7 @@ import (
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/chromedp"
 
+	"redhen/cmd/redhen/e2e/chromium"
 	"redhen/provision/testtier"
 )
 
@@ -73,7 +74,7 @@ func (p *phoneBrowser) saveScreenshot(name string) {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.ctx, pageTimeout)
 	defer cancel()
-	png, err := chromedp.Run(ctx, chromedp.CaptureScreenshot())
+	png, err := chromium.Screenshot(ctx)
 	if err != nil {
 		p.failWithPage("take a picture: " + err.Error())
 	}
