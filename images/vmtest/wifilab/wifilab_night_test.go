@@ -176,7 +176,7 @@ func (l *labVM) joinHotspot(name string) {
 func (l *labVM) selectNetwork(base, name, key, hidden string) {
 	l.t.Helper()
 	a := l.mustSend(Request{Do: "post", URL: base + "wifi", Form: map[string]string{"other": name, "wifi-password": key, "hidden": hidden}})
-	if a.Code != 200 || !regexp.MustCompile("(Connecting|switching) to “"+name+"”").MatchString(a.Text) {
+	if a.Code != 200 || !regexp.MustCompile("(Connecting|Connect your phone) to “"+name+"”").MatchString(a.Text) {
 		l.t.Fatalf("choose %s: %d %.3000s", name, a.Code, a.Text)
 	}
 }
