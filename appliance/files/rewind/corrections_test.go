@@ -257,7 +257,7 @@ func TestPutBackNewerContent_FindsAPlaceIfNamesAreTaken(t *testing.T) {
 	for _, tc := range []struct{ name, occupant, want string }{
 		{"same name", "/Private/a", "/Private/a (2)"},
 		{"name in another case", "/Private/A", "/Private/a (2)"},
-		{"folder in another case", "/PRIVATE/b", "/PRIVATE/a"},
+		{"folder in another case", "/PRIVATE/b", "/Private (2)/a"},
 		{"file in place of the folder", "/Private", "/Private (2)/a"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -265,7 +265,10 @@ func TestPutBackNewerContent_FindsAPlaceIfNamesAreTaken(t *testing.T) {
 				e.put("/Private/a", "")
 				file := e.step(catalog.Restore, "/Private/a")
 				places := e.formerPlaces(file)
-				e.move("/Private", "/Shared")
+				e.move("/Private/a", "/Shared/a")
+				if path.Dir(tc.occupant) != "/Private" {
+					e.remove("/Private")
+				}
 				e.put(tc.occupant, "")
 
 				if err := e.putBackNewerContent(t.Context(), places, &catalog.RewindGroup{}); err != nil {
@@ -275,6 +278,29 @@ func TestPutBackNewerContent_FindsAPlaceIfNamesAreTaken(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestPutBackNewerContent_AvoidsAFolderThatHasTakenTheFormerFoldersName(t *testing.T) {
+	withCorrectionEnv(t, func(t *testing.T, e correctionEnv) {
+		e.put("/Old trip/earlier", "") // this folder is shared, and was called "Trip"
+		e.put("/Trip/a", "")
+		e.put("/Trip/Drafts/b", "")
+		e.put("/Trip (2)/other", "")
+		a, b := e.step(catalog.Restore, "/Trip/a"), e.step(catalog.Restore, "/Trip/Drafts/b")
+		places := e.formerPlaces(a, b)
+		e.move("/Trip/a", "/Old trip/a")
+		e.move("/Trip/Drafts/b", "/Old trip/b")
+		e.remove("/Trip")
+		e.move("/Old trip", "/Trip")
+		kept := catalog.RewindGroup{Paths: []string{"/Trip/a"}}
+
+		testkit.Must(t, e.putBackNewerContent(t.Context(), places, &kept))
+		e.wantPath(a, "/Trip (3)/a")
+		e.wantPath(b, "/Trip (3)/Drafts/b")
+		if kept.Paths[0] != "/Trip (3)/a" {
+			t.Errorf("the result names %s", kept.Paths[0])
+		}
+	})
 }
 
 func TestPutBackNewerContent_LeavesAMembersFileInTheKeptFolder(t *testing.T) {

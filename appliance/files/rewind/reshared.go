@@ -21,8 +21,9 @@ const maxNumberedNames = 1000
 
 // formerPlace says where an item was before a rewind that is to change its content or to remove it.
 type formerPlace struct {
-	step *catalog.RewindStep
-	path string // empty if the item was in the trash
+	step    *catalog.RewindStep
+	path    string         // empty if the item was in the trash
+	folders []formerFolder // from the top down
 }
 
 // findFormerPlaces returns the places of the items that the rewind could share with their newer content.
@@ -43,14 +44,14 @@ func (sp Space) findFormerPlaces(ctx context.Context, r Request, steps []*catalo
 		}
 		places = append(places, formerPlace{step: s})
 	}
-	lookups, ctx := errgroup.WithContext(ctx)
+	lookups, lookupCtx := errgroup.WithContext(ctx)
 	lookups.SetLimit(space.MaxConcurrentWrites)
 	for i := range places {
 		lookups.Go(func() error {
-			if err := ctx.Err(); err != nil {
+			if err := lookupCtx.Err(); err != nil {
 				return err
 			}
-			item, err := sp.files().Locate(ctx, places[i].step.Node[:])
+			item, err := sp.files().Locate(lookupCtx, places[i].step.Node[:])
 			places[i].path = item.Path
 			return ignoreNotFound(err)
 		})
@@ -58,7 +59,7 @@ func (sp Space) findFormerPlaces(ctx context.Context, r Request, steps []*catalo
 	if err := lookups.Wait(); err != nil {
 		return nil, err
 	}
-	return places, nil
+	return places, sp.findFormerFolders(ctx, places)
 }
 
 // mustGetBack reports whether a live item has newer content, and has left the place.
@@ -72,6 +73,7 @@ func (former formerPlace) mustGetBack(item space.Info) bool {
 // putBackNewerContent returns the items that still have their newer content to their former places, and
 // corrects their paths in kept. An error does not stop the handling of the other items.
 func (sp Space) putBackNewerContent(ctx context.Context, places []formerPlace, kept *catalog.RewindGroup) error {
+	places, folderErr := sp.avoidReplacedFolders(ctx, places)
 	mustMove := make([]bool, len(places))
 	err := forEachConcurrently(places, func(i int, former formerPlace) error {
 		item, err := sp.files().Locate(ctx, former.step.Node[:])
@@ -84,7 +86,7 @@ func (sp Space) putBackNewerContent(ctx context.Context, places []formerPlace, k
 			err = cmp.Or(err, sp.putBack(ctx, former, kept))
 		}
 	}
-	return err
+	return cmp.Or(folderErr, err)
 }
 
 // putBack returns one item to its former place. It looks the item up again, because the item may have
