@@ -152,7 +152,7 @@ func (b *branchDiff) mergeKnownNode(e Entry, n NodeID, at nodeLocation) {
 	edits := b.mergeEdits(e, n, targetEntry)
 	b.mergeLocation(n)
 	b.mergeProps(e, targetEntry, slices.Concat(after, edits))
-	b.restoreRejectedEdit(e)
+	b.restoreRejectedEdits(e)
 }
 
 func (b *branchDiff) wasMovedAfterEdit(e Entry) bool {
@@ -243,13 +243,20 @@ func (b *branchDiff) isRejectedInTarget(n NodeID, at nodeLocation) bool {
 	return at.RemovedAt != 0 && b.target.get(trashKey(at.RemovedAt, n), &r) && r.RejectedStatus != 0
 }
 
-// restoreRejectedEdit handles an edit of file e that is visible in the diverged state (source), but
-// that the target rejected and put into its trash. It emits a write that restores the edit, because
-// the box that accepted the edit never learned of the rejection.
-func (b *branchDiff) restoreRejectedEdit(e Entry) {
-	n := NodeIDFor(e.VersionID)
-	if at, _ := b.target.locationOf(n); n != e.Node && b.isRejectedInTarget(n, at) {
-		b.emitWrite(Write{ID: b.syntheticID("place", n), Author: e.Author, Op: Op{Kind: Restore, Node: n}})
+// restoreRejectedEdits handles the edits of file e that are visible in the diverged state (source),
+// as its content or in its history, but that the target rejected and put into its trash. It emits
+// writes that restore them, because the box that accepted an edit never learned of the rejection.
+func (b *branchDiff) restoreRejectedEdits(e Entry) {
+	b.restoreRejectedEdit(e.Node, e.VersionID, e.Author)
+	for _, v := range b.oldVersions(e) {
+		b.restoreRejectedEdit(e.Node, v.ID, v.Author)
+	}
+}
+
+func (b *branchDiff) restoreRejectedEdit(file NodeID, version WriteID, author ident.AccountID) {
+	n := NodeIDFor(version)
+	if at, _ := b.target.locationOf(n); n != file && b.isRejectedInTarget(n, at) {
+		b.emitWrite(Write{ID: b.syntheticID("place", n), Author: author, Op: Op{Kind: Restore, Node: n}})
 	}
 }
 

@@ -334,6 +334,24 @@ func TestBranchWrites_RestoreAckedWriteThatTargetRejected(t *testing.T) {
 	}
 }
 
+func TestBranchWrites_RestoreReplacedVersionThatTargetRejected(t *testing.T) {
+	target := newLevel2Space(t)
+	target.runScript("f=0")
+	source := target.fork()
+	target.put("/f", "rival")
+	for _, content := range []string{"first", "second"} {
+		op := source.putOp("/f", content)
+		op.Precondition.MatchVersion = &op.BaseVersion
+		w := source.newWrite(bob, op)
+		source.wantStatus(source.apply(w), Done)
+		target.wantStatus(target.apply(w), PreconditionFailed)
+	}
+	target.mergeBranch(source)
+	if diff := cmp.Diff([]string{"first", "rival", "second"}, slices.Sorted(maps.Values(target.tree()))); diff != "" {
+		t.Errorf("contents of the files (-want +got):\n%s", diff)
+	}
+}
+
 func TestBranchWrites_EditKeepsTargetProperties(t *testing.T) {
 	target := newLevel2Space(t)
 	target.runScript("f=0")
