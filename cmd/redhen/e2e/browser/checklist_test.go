@@ -44,7 +44,7 @@ func (p *phoneBrowser) completeChecklist(at *testBox) {
 // unfoldNotices opens the notices behind the status line above the photos, and waits for texts in them.
 func (p *phoneBrowser) unfoldNotices(wants ...string) {
 	p.t.Helper()
-	p.waitForJSCondition("the photos are shown", `document.readyState == "complete" && document.querySelector(".timeline")`)
+	p.waitForJSCondition("the photos are shown", `document.readyState == "complete" && document.querySelector(".timeline, .nothing")`)
 	p.runActions("unfold the notices", chromedp.Click(".notices-toggle summary", chromedp.NodeVisible))
 	p.waitForText(wants...)
 }

@@ -89,7 +89,7 @@ func TestKeepers_PasswordResetHandoverAndInheritance(t *testing.T) {
 	p.waitForText("Waiting for Dora.")
 	p.confirmPendingRequest("dora", doraPassword, oak, "keepers-died", "Confirm", "The box will be transferred on")
 	p.switchUser("anna", annaNewPassword, mill)
-	p.waitForText("The box is still yours")
+	p.unfoldNotices("The box is still yours") // the warning about the reset password comes first
 	p.checkPage("keepers-alive")
 }
 
