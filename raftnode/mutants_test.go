@@ -237,7 +237,12 @@ var mutants = []mutant{
 	{name: "list hidden photos behind a link", failingTest: visibilityStory, testPackage: "../appliance/appliancetest", mutation: `info.Props = nil`},
 	{name: "open a space to somebody who is no member", failingTest: visibilityStory, testPackage: "../appliance/appliancetest", mutation: `right = max(right, circlestate.PermissionView)`},
 	{name: "show members the copies of deleted and hidden photos", failingTest: visibilityStory, testPackage: "../appliance/appliancetest", mutation: skipStatement},
-	{name: "show a partner hidden photos", failingTest: visibilityStory, testPackage: "../appliance/appliancetest", mutation: `return !m.hasUnreadFile`},
+	{
+		name:        "show a partner hidden photos",
+		failingTest: "TestShared_RevealsOnlyVisiblePhotosFromItsDate", // this guard matters only if the partner gets every file
+		testPackage: "../appliance/files/photolib/timeline",
+		mutation:    `return !m.hasUnreadFile && m.takenUnix >= s.Since.Unix()`,
+	},
 	{name: "show a partner all folders", failingTest: visibilityStory, testPackage: "../appliance/appliancetest", mutation: `isShared = true`},
 	{name: "show a partner other people's photos", failingTest: visibilityStory, testPackage: "../appliance/appliancetest", mutation: skipStatement},
 	{name: "show a member the owner's status, which names private files", failingTest: visibilityStory, testPackage: "../appliance/appliancetest", mutation: forceCondition},
