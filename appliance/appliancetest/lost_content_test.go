@@ -287,6 +287,28 @@ func TestRewind_KeepsNewerContentOutOfAFolderThatIsSharedAgain(t *testing.T) {
 	})
 }
 
+func TestRewind_KeepsNewerContentOutOfASharedFolderThatTakesItsNameBack(t *testing.T) {
+	withLossEnv(t, func(t *testing.T, e lossEnv) {
+		ctx, ada := t.Context(), newSharer(t, e.box, "ada")
+		ada.folder("/Trip", newSharer(t, e.box, "robin").as(circlestate.PermissionView))
+		e.box.MustWrite("ada", "/Trip/notes", e.lost)
+		to := testkit.Value(time.Parse(time.RFC3339, timeBetweenWrites()))
+		testkit.Value(e.files().Move(ctx, "/Trip", "/Old trip", space.MoveOptions{}))
+		testkit.Value(e.files().EnsureFolder(ctx, "/Trip"))
+		testkit.Value(e.files().Move(ctx, "/Old trip/notes", "/Trip/notes", space.MoveOptions{}))
+		e.box.MustWrite("ada", "/Trip/notes", e.intact)
+		e.loseContent()
+
+		sp := testkit.Value(e.box.Core().Spaces.NewRewindService().Open(ada.id, "ada"))
+		request := rewind.Request{To: to, Reopen: catalog.Withdrawals{Deleted: true, Moved: true}}
+		testkit.Value(sp.Rewind(ctx, request, func(int, int) {}))
+		if shared := testkit.Value(e.files().List(ctx, "/Trip")); len(shared) != 0 {
+			t.Errorf("the shared folder has %s, whose earlier content is lost", shared[0].Name)
+		}
+		e.box.MustHaveFile("ada", "/Trip (2)/notes", e.intact)
+	})
+}
+
 func TestBucketRollback_KeepsObjectsWhoseEarlierContentIsLost(t *testing.T) {
 	withLossEnv(t, func(t *testing.T, e lossEnv) {
 		ada := appliancetest.MustAccountID(t, e.box, "ada")

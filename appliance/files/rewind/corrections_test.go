@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -37,6 +38,8 @@ type remoteStore struct {
 	failingNode catalog.NodeID
 	hangingNode catalog.NodeID
 	isComplete  bool // a house with all contents is still online
+
+	failingNameLookups atomic.Int32 // so many of the next calls of LookupName fail
 }
 
 // unusedMethods completes [Store]. Its methods are one level deeper, so those of spacetest take precedence.
@@ -65,6 +68,13 @@ func (s *remoteStore) Stat(ctx context.Context, p string) (catalog.Entry, error)
 		return catalog.Entry{}, ctx.Err()
 	}
 	return s.Store.Stat(ctx, p)
+}
+
+func (s *remoteStore) LookupName(ctx context.Context, dir, name string) (*catalog.Entry, error) {
+	if s.failingNameLookups.Add(-1) >= 0 {
+		return nil, errLookup
+	}
+	return s.Store.LookupName(ctx, dir, name)
 }
 
 // correctionEnv imitates the steps of a rewind, in order to test the corrections that follow them.
@@ -300,6 +310,40 @@ func TestPutBackNewerContent_AvoidsAFolderThatHasTakenTheFormerFoldersName(t *te
 		if kept.Paths[0] != "/Trip (3)/a" {
 			t.Errorf("the result names %s", kept.Paths[0])
 		}
+	})
+}
+
+func TestPutBackNewerContent_AvoidsAFolderThatItCannotLookUp(t *testing.T) {
+	withCorrectionEnv(t, func(t *testing.T, e correctionEnv) {
+		e.put("/Trip/a", "")
+		a := e.step(catalog.Restore, "/Trip/a")
+		places := e.formerPlaces(a)
+		e.move("/Trip/a", "/Old trip/a")
+		e.remove("/Trip")
+		e.move("/Old trip", "/Trip")
+		e.remote.failingNameLookups.Store(2)
+
+		if err := e.putBackNewerContent(t.Context(), places, &catalog.RewindGroup{}); err != nil {
+			t.Error(err)
+		}
+		e.wantPath(a, "/Trip (2)/a")
+	})
+}
+
+func TestPutBackNewerContent_ChecksFoldersBelowOneWhoseCaseHasChanged(t *testing.T) {
+	withCorrectionEnv(t, func(t *testing.T, e correctionEnv) {
+		e.put("/Trips/Rome/a", "")
+		e.put("/Trips/Oslo/b", "")
+		a, b := e.step(catalog.Restore, "/Trips/Rome/a"), e.step(catalog.Restore, "/Trips/Oslo/b")
+		places := e.formerPlaces(a, b)
+		e.move("/Trips/Rome/a", "/Shared/a")
+		e.remove("/Trips/Rome")
+		e.move("/Shared", "/Trips/Rome")
+		e.move("/Trips", "/trips")
+
+		testkit.Must(t, e.putBackNewerContent(t.Context(), places, &catalog.RewindGroup{}))
+		e.wantPath(a, "/trips/Rome (2)/a")
+		e.wantPath(b, "/trips/Oslo/b")
 	})
 }
 

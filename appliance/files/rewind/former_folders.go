@@ -6,7 +6,6 @@ import (
 	"maps"
 	"path"
 	"slices"
-	"strings"
 	"sync"
 
 	"redhen/appliance/files/space"
@@ -14,7 +13,7 @@ import (
 )
 
 // A rewind can give a folder's name to an earlier folder, which may be shared. A former place is therefore
-// only as private as it was if each folder on its path is still the same one, or no longer exists.
+// only as private as it was if each folder on its path is still the same one, or a new one.
 
 // formerFolder is a folder on the path of a former place.
 type formerFolder struct {
@@ -33,32 +32,43 @@ func (sp Space) findFormerFolders(ctx context.Context, places []formerPlace) err
 	return err
 }
 
-// avoidReplacedFolders returns the places with a new, numbered folder instead of each folder whose name
-// now belongs to another one. It does not create those folders. After an error, it goes on with the others.
-func (sp Space) avoidReplacedFolders(ctx context.Context, places []formerPlace) ([]formerPlace, error) {
-	nodes, err := sp.findFolderNodes(ctx, places)
-	places = slices.Clone(places)
-	substitutes := map[string]string{}
-	for i, former := range places {
-		first := slices.IndexFunc(former.folders, func(f formerFolder) bool {
-			node, exists := nodes[f.path]
-			return exists && node != f.node
-		})
-		if first < 0 {
-			continue
-		}
-		replaced := former.folders[first].path
-		if substitutes[replaced] == "" {
-			free, freeErr := sp.findFreePath(ctx, replaced)
-			if freeErr != nil {
-				err = errors.Join(err, freeErr)
-				free = replaced
+// hasSameFolders reports whether each folder on the path of the place is still the same one. The argument
+// is the result of findFolderNodes.
+func (former formerPlace) hasSameFolders(nodes map[string]catalog.NodeID) bool {
+	return !slices.ContainsFunc(former.folders, func(f formerFolder) bool { return nodes[f.path] != f.node })
+}
+
+// folderPaths says where each former folder is now, or the new folder that stands for it.
+type folderPaths map[formerFolder]string
+
+// ensureFormerFolder returns the path of the folder that takes the item of a former place. It adds the
+// folders on that path to known.
+func (sp Space) ensureFormerFolder(ctx context.Context, former formerPlace, known folderPaths) (string, error) {
+	dir := "/"
+	for _, f := range former.folders {
+		if known[f] == "" {
+			p, err := sp.findOrReplaceFolder(ctx, dir, f)
+			if err != nil {
+				return "", err
 			}
-			substitutes[replaced] = free
+			known[f] = p
 		}
-		places[i].path = substitutes[replaced] + strings.TrimPrefix(former.path, replaced)
+		dir = known[f]
 	}
-	return places, err
+	return dir, nil
+}
+
+// findOrReplaceFolder returns the path of the folder f if that is still in dir. Otherwise it creates a new
+// folder, which nobody has shared. It also does so if the lookup fails.
+func (sp Space) findOrReplaceFolder(ctx context.Context, dir string, f formerFolder) (string, error) {
+	name := path.Base(f.path)
+	if entry, err := sp.store.LookupName(ctx, dir[1:], name); err == nil && entry != nil && entry.Node == f.node {
+		return space.Join(dir, entry.Name), nil
+	}
+	return createWithFreeName(dir, name, func(p string) error {
+		_, err := sp.files().Mkdir(ctx, p, space.WriteOptions{})
+		return err
+	})
 }
 
 // findFolderNodes returns the current node of each folder on the paths of the places, by path. It ignores
@@ -82,18 +92,6 @@ func (sp Space) findFolderNodes(ctx context.Context, places []formerPlace) (map[
 		return ignoreMissingFolder(space.MapStoreError(err))
 	})
 	return nodes, err
-}
-
-// findFreePath returns the first numbered variant of p that no item has.
-func (sp Space) findFreePath(ctx context.Context, p string) (string, error) {
-	dir, name := space.Split(p)
-	for n := 2; n < maxNumberedNames; n++ {
-		numbered := space.NumberedName(name, n)
-		if _, err := sp.files().StatAnyCase(ctx, dir, numbered); err != nil {
-			return space.Join(dir, numbered), ignoreNotFound(err)
-		}
-	}
-	return "", space.ErrExists
 }
 
 // foldersAbove returns the folders that contain the absolute path p, from the top down and without the

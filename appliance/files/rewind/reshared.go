@@ -62,45 +62,61 @@ func (sp Space) findFormerPlaces(ctx context.Context, r Request, steps []*catalo
 	return places, sp.findFormerFolders(ctx, places)
 }
 
-// mustGetBack reports whether a live item has newer content, and has left the place.
-func (former formerPlace) mustGetBack(item space.Info) bool {
-	if former.step.Kind == catalog.Remove { // it is kept as a conflict copy, in a folder that may have moved
-		return former.path == "" || path.Dir(item.Path) != path.Dir(former.path)
+// hasNewerContent reports whether a live item still has the content that the rewind was to replace or remove.
+func (former formerPlace) hasNewerContent(item space.Info) bool {
+	return former.step.Kind == catalog.Remove || item.VersionID == former.step.BaseVersion
+}
+
+// isAt reports whether the item has its former name in the folder dir. An item that the rewind was to
+// remove is kept as a conflict copy, so its name does not count.
+func (former formerPlace) isAt(item space.Info, dir string) bool {
+	if former.path == "" || path.Dir(item.Path) != dir {
+		return false
 	}
-	return item.VersionID == former.step.BaseVersion && item.Path != former.path
+	return former.step.Kind == catalog.Remove || path.Base(item.Path) == path.Base(former.path)
 }
 
 // putBackNewerContent returns the items that still have their newer content to their former places, and
 // corrects their paths in kept. An error does not stop the handling of the other items.
 func (sp Space) putBackNewerContent(ctx context.Context, places []formerPlace, kept *catalog.RewindGroup) error {
-	places, folderErr := sp.avoidReplacedFolders(ctx, places)
-	mustMove := make([]bool, len(places))
+	nodes, _ := sp.findFolderNodes(ctx, places) // putBack repeats a lookup that has failed here
+	mayHaveLeft := make([]bool, len(places))
 	err := forEachConcurrently(places, func(i int, former formerPlace) error {
 		item, err := sp.files().Locate(ctx, former.step.Node[:])
-		mustMove[i] = err == nil && former.mustGetBack(item)
+		if err == nil && former.hasNewerContent(item) {
+			mayHaveLeft[i] = !former.isAt(item, path.Dir(former.path)) || !former.hasSameFolders(nodes)
+		}
 		return ignoreNotFound(err)
 	})
 	// The items move in turn, because one can contain another, or need the same name.
+	folders := folderPaths{}
 	for i, former := range places {
-		if mustMove[i] {
-			err = cmp.Or(err, sp.putBack(ctx, former, kept))
+		if mayHaveLeft[i] {
+			err = cmp.Or(err, sp.putBack(ctx, former, folders, kept))
 		}
 	}
-	return cmp.Or(folderErr, err)
+	return err
 }
 
-// putBack returns one item to its former place. It looks the item up again, because the item may have
-// moved with its folder.
-func (sp Space) putBack(ctx context.Context, former formerPlace, kept *catalog.RewindGroup) error {
+// putBack returns one item to its former place, and numbers its name if that is taken. It looks the item
+// up again, because the item may have moved with its folder.
+func (sp Space) putBack(ctx context.Context, former formerPlace, folders folderPaths, kept *catalog.RewindGroup) error {
 	item, err := sp.files().Locate(ctx, former.step.Node[:])
-	if err != nil || !former.mustGetBack(item) {
+	if err != nil || !former.hasNewerContent(item) {
 		return ignoreNotFound(err)
 	}
 	if former.path == "" {
 		_, err := sp.files().Remove(ctx, item.Path, space.WriteOptions{})
 		return err
 	}
-	movedTo, err := sp.moveBack(ctx, item.Path, former.path)
+	dir, err := sp.ensureFormerFolder(ctx, former, folders)
+	if err != nil || former.isAt(item, dir) {
+		return err
+	}
+	movedTo, err := createWithFreeName(dir, path.Base(former.path), func(to string) error {
+		_, err := sp.files().Move(ctx, item.Path, to, space.MoveOptions{})
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -110,19 +126,13 @@ func (sp Space) putBack(ctx context.Context, former formerPlace, kept *catalog.R
 	return nil
 }
 
-// moveBack moves an item to a path whose folder the rewind may have moved or removed. It numbers the name
-// if that is taken, and returns the new path.
-func (sp Space) moveBack(ctx context.Context, from, to string) (string, error) {
-	dir, name := space.Split(to)
-	dir, err := sp.files().EnsureFolder(ctx, dir) // the folder's name may be taken too, or differ in case
-	if err != nil {
-		return "", err
-	}
+// createWithFreeName calls create with the path of name in dir, and then with its numbered variants while
+// the name is taken. It returns the last path.
+func createWithFreeName(dir, name string, create func(p string) error) (string, error) {
 	for n := 1; n < maxNumberedNames; n++ {
-		to = space.Join(dir, space.NumberedName(name, n))
-		_, err := sp.files().Move(ctx, from, to, space.MoveOptions{})
-		if !errors.Is(err, space.ErrExists) && !errors.Is(err, space.ErrNameCollision) {
-			return to, err
+		p := space.Join(dir, space.NumberedName(name, n))
+		if err := create(p); !errors.Is(err, space.ErrExists) && !errors.Is(err, space.ErrNameCollision) {
+			return p, err
 		}
 	}
 	return "", space.ErrExists
