@@ -6,11 +6,13 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/circle"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/testtier/testkit"
 )
 
@@ -44,6 +46,27 @@ func TestStrandedWrites_AreShownUntilTheOwnerDismissesThem(t *testing.T) {
 		zoe := mill.LoggedInBrowser("zoe")
 		zoe.Get("/circle").WantText("@backlog.removed.one", "@fault.writes-stranded.do").WantHTML(`href="/circle/missing"`)
 		zoe.Get("/circle/missing").WantText("@backlog.removed.one").Submit("@stranded.button").WantText("@stranded.done").WantNo("@backlog.removed.one")
+	})
+}
+
+// A phone shows only the first notice, and approving the request is what saves the missing change.
+func TestStrandedWrites_RequestToRejoinComesBeforeTheWarning(t *testing.T) {
+	withQuotaEnv(t, 2, func(w *appliancetest.Env, boxes []*appliancetest.Box) {
+		oak, mill := boxes[0], boxes[1]
+		oak.MustWrite("bert", "/video.bin", appliancetest.RandomBytes(1, 16<<20))
+		time.Sleep(20 * time.Second)
+		oak.Stop()
+		time.Sleep(time.Minute)
+		testkit.Must(w.T, mill.Circle().TakeOver(w.T.Context(), []string{"Oak Street"}, "bert", appliancetest.PasswordFor("bert")))
+		time.Sleep(15 * time.Second)
+		oak.Start()
+		time.Sleep(2 * time.Minute)
+
+		home := mill.LoggedInBrowser("bert").Get("/").WantText("@returns.head|box=oak")
+		_, afterRequest, _ := strings.Cut(home.Body, `href="/circle/home"`)
+		if !pagetest.Contains(afterRequest, "@fault.writes-stranded.lost") {
+			w.T.Errorf("the warning does not follow the request: %s", home.Text())
+		}
 	})
 }
 
