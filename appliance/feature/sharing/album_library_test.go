@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/albums/album"
+	"redhen/appliance/files/audience"
 	"redhen/appliance/files/photolib"
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/photometa"
@@ -72,6 +73,21 @@ func TestAlbumUpload_AlsoAddsToTheLibrary(t *testing.T) {
 		}
 		e.ada.PostForm("/photo/ada/Album%20uploads/new.jpg", "what", "remove")
 		e.wantCarlSees(a, map[string]bool{"new.jpg": false, "listed.jpg": true, "secret.jpg": false})
+	})
+}
+
+func TestAlbumUpload_AvoidsAFolderWithAsManyButOtherReaders(t *testing.T) {
+	runWithSheet(t, func(e *sheetEnv) {
+		a := e.newAlbum("ada", "Trip", nil)
+		ctx, own := e.t.Context(), e.ownFiles("ada")
+		testkit.Value(own.EnsureFolder(ctx, "/Album uploads"))
+		e.send("/share?pick=/Album+uploads", "carl")
+		e.ada.PostForm("/photos/partner", "who", e.id("bert"), "what", "share", "folders", "all")
+		testkit.Value(own.SetProps(ctx, "/Album uploads", map[string][]byte{audience.NotInPhotosProp: []byte("1")}, space.WriteOptions{}))
+
+		e.ada.Upload("/albums/"+a.SpaceName+"/add", "files", "new.jpg", string(testPhoto(7)))
+		e.wantInFolder("ada", "/Album uploads")
+		e.wantInFolder("ada", "/Album uploads (2)", "new.jpg")
 	})
 }
 

@@ -68,6 +68,11 @@ func (rs Readers) Includes(user ident.AccountID) bool {
 	return user != "" && slices.ContainsFunc(rs, func(r Reader) bool { return r.Account == user })
 }
 
+// IncludesAll reports whether all the people among others are among rs too.
+func (rs Readers) IncludesAll(others Readers) bool {
+	return len(others.minus(rs)) == 0
+}
+
 // Accounts returns the users among the readers, each once.
 func (rs Readers) Accounts() (list []ident.AccountID) {
 	for _, r := range rs {

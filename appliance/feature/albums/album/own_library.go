@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -50,10 +51,10 @@ type UploadFolder struct {
 	Readers audience.Readers
 }
 
-// ChooseFolder returns the first of "Album uploads", "Album uploads (2)" and so on that has no more
-// readers than a new folder would have.
+// ChooseFolder returns the first of "Album uploads", "Album uploads (2)" and so on that has no readers.
+// If even a new folder would have some, it returns the first whose readers are all among them.
 func (l *OwnLibrary) ChooseFolder(ctx context.Context) (UploadFolder, error) {
-	var best UploadFolder
+	var candidates []UploadFolder
 	for n := 1; ; n++ {
 		name := space.NumberedName(uploadFolderName, n)
 		existing, err := l.own.StatAnyCase(ctx, "/", name)
@@ -70,11 +71,10 @@ func (l *OwnLibrary) ChooseFolder(ctx context.Context) (UploadFolder, error) {
 		if err != nil {
 			return UploadFolder{}, err
 		}
-		if best.Path == "" || len(readers) < len(best.Readers) {
-			best = UploadFolder{existing.Path, readers}
-		}
+		candidates = append(candidates, UploadFolder{existing.Path, readers})
 		if isNew || len(readers) == 0 {
-			return best, nil
+			first := slices.IndexFunc(candidates, func(f UploadFolder) bool { return readers.IncludesAll(f.Readers) })
+			return candidates[first], nil
 		}
 	}
 }
@@ -159,7 +159,7 @@ func (l *OwnLibrary) addOriginal(ctx context.Context, name string, c manifest.Co
 			return space.WriteResult{}, err
 		}
 		// Further readers would get the user's edits in the album, and a member could delete the original.
-		if hasFurtherReaders := len(folder.Readers.Union(readers)) > len(folder.Readers); !hasFurtherReaders {
+		if folder.Readers.IncludesAll(readers) {
 			return l.own.KeepExisting(ctx, existing, c)
 		}
 	}
