@@ -58,8 +58,8 @@ func (g *raftGroup) checkAppendResponse(m *pb.Message) bool {
 }
 
 // firstConflictingLogIndex returns the first index at which a leader's message names a different entry than
-// the local one, or zero if there is none. sameTerm is true if both entries have the same term,
-// which means that the term had two leaders.
+// the local one, or zero if there is none. sameTerm is true if the logs differ although they
+// have the same term at that index or a later one, which means that the term had two leaders.
 func (g *raftGroup) firstConflictingLogIndex(m *pb.Message) (index uint64, sameTerm bool) {
 	before := entry.Position{Term: m.GetLogTerm(), Index: m.GetIndex()}
 	if m.GetType() == pb.MsgSnap {
@@ -70,7 +70,7 @@ func (g *raftGroup) firstConflictingLogIndex(m *pb.Message) (index uint64, sameT
 		return before.Index, false
 	}
 	var last entryFingerprint
-	if len(m.GetContext()) > 0 && wire.Unmarshal(m.GetContext(), &last) == nil && g.localReplica.hasConflictingData(last) {
+	if len(m.GetContext()) > 0 && wire.Unmarshal(m.GetContext(), &last) == nil && g.localReplica.contradictsFingerprint(last, before) {
 		return last.Position.Index, true
 	}
 	for _, e := range m.GetEntries() {
@@ -123,6 +123,15 @@ func (r *replica) fingerprintAt(index uint64) (entryFingerprint, bool) {
 func (r *replica) hasConflictingData(w entryFingerprint) bool {
 	local, ok := r.fingerprintAt(w.Position.Index)
 	return ok && local.Position == w.Position && local != w
+}
+
+// contradictsFingerprint reports whether the local log shows that a term had two leaders. The entry w
+// is at or before the position p in the leader's log. Two logs that both have p must be equal up to it.
+func (r *replica) contradictsFingerprint(w entryFingerprint, p entry.Position) bool {
+	if r.termInLog(p.Index) == p.Term && r.hasConflictingTerm(w.Position) {
+		return true
+	}
+	return r.hasConflictingData(w)
 }
 
 // attachFingerprint adds to an append message the checksum of the last non-empty entry that
