@@ -35,3 +35,19 @@ func TestLogComparison_FindsATermThatBeganAtAnotherIndex(t *testing.T) {
 		})
 	})
 }
+
+// A new leader normally replaces the last entries of a follower's log. Its message can name a position
+// after the end of that log, with the fingerprint of an entry that it will replace.
+func TestLogComparison_AcceptsEntriesThatANewLeaderWillReplace(t *testing.T) {
+	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
+		g := n.createLeaderShard(7)
+		n.runOnLoopAndWait(func() {
+			newTerm, afterEnd := g.term+1, g.lastLogIndex+1
+			fingerprint := entryFingerprint{Position: entry.Position{Term: newTerm, Index: g.lastLogIndex}}
+			m := &pb.Message{Type: pb.MsgApp.Enum(), Index: &afterEnd, LogTerm: &newTerm, Context: wire.MustMarshal(fingerprint)}
+			if index, hadTwoLeaders := g.firstConflictingLogIndex(m); index != 0 || hadTwoLeaders {
+				t.Errorf("got index %d and %t, want no conflict", index, hadTwoLeaders)
+			}
+		})
+	})
+}
