@@ -62,8 +62,8 @@ func (sp Space) ensureFormerFolder(ctx context.Context, former formerPlace, know
 // folder, which nobody has shared. It also does so if the lookup fails.
 func (sp Space) findOrReplaceFolder(ctx context.Context, dir string, f formerFolder) (string, error) {
 	name := path.Base(f.path)
-	if entry, err := sp.store.LookupName(ctx, dir[1:], name); err == nil && entry != nil && entry.Node == f.node {
-		return space.Join(dir, entry.Name), nil
+	if info, err := sp.files().StatAnyCase(ctx, dir, name); err == nil && info.NodeID == f.node {
+		return info.Path, nil
 	}
 	return createWithFreeName(dir, name, func(p string) error {
 		_, err := sp.files().Mkdir(ctx, p, space.WriteOptions{})
