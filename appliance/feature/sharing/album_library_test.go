@@ -91,6 +91,23 @@ func TestAlbumUpload_AvoidsAFolderWithAsManyButOtherReaders(t *testing.T) {
 	})
 }
 
+// A member of a folder may be allowed to delete the original, and keeps it when partner sharing ends.
+func TestAlbumUpload_AvoidsAFolderOfWhichThePartnerIsAMember(t *testing.T) {
+	runWithSheet(t, func(e *sheetEnv) {
+		a := e.newAlbum("ada", "Trip", nil)
+		ctx, own := e.t.Context(), e.ownFiles("ada")
+		testkit.Value(own.EnsureFolder(ctx, "/Album uploads"))
+		testkit.Value(own.Put(ctx, "/Album uploads/old.jpg", bytes.NewReader(testPhoto(8)), space.PutOptions{}))
+		e.send("/share?pick=/Album+uploads", "bert")
+		e.ada.PostForm("/photos/partner", "who", e.id("bert"), "what", "share", "folders", "all")
+
+		e.ada.Upload("/albums/"+a.SpaceName+"/add", "files", "new.jpg", string(testPhoto(7)))
+		e.ada.Upload("/albums/"+a.SpaceName+"/add", "files", "old.jpg", string(testPhoto(8)))
+		e.wantInFolder("ada", "/Album uploads", "old.jpg")
+		e.wantInFolder("ada", "/Album uploads (2)", "new.jpg", "old.jpg")
+	})
+}
+
 func TestAlbumUpload_KeepsAReuploadedPhoto(t *testing.T) {
 	runWithSheet(t, func(e *sheetEnv) {
 		a := e.newAlbum("ada", "Trip", nil, e.member("carl", circlestate.PermissionView))

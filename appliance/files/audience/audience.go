@@ -68,9 +68,15 @@ func (rs Readers) Includes(user ident.AccountID) bool {
 	return user != "" && slices.ContainsFunc(rs, func(r Reader) bool { return r.Account == user })
 }
 
-// IncludesAll reports whether all the people among others are among rs too.
+// IncludesAll reports whether all the people among others are among rs too, and for the same reason.
+// The reason matters because a member of a folder can do more than a partner, and for longer.
 func (rs Readers) IncludesAll(others Readers) bool {
-	return len(others.minus(rs)) == 0
+	for _, other := range others {
+		if !slices.ContainsFunc(rs.For(other.Reason), other.isSamePeople) {
+			return false
+		}
+	}
+	return true
 }
 
 // Accounts returns the users among the readers, each once.

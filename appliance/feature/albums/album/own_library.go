@@ -52,7 +52,7 @@ type UploadFolder struct {
 }
 
 // ChooseFolder returns the first of "Album uploads", "Album uploads (2)" and so on that has no readers.
-// If even a new folder would have some, it returns the first whose readers are all among them.
+// If even a new folder would have some, it returns the first that gives nobody further access.
 func (l *OwnLibrary) ChooseFolder(ctx context.Context) (UploadFolder, error) {
 	var candidates []UploadFolder
 	for n := 1; ; n++ {
