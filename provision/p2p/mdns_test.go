@@ -1,9 +1,13 @@
 package p2p
 
 import (
+	"fmt"
+	"io"
 	"testing"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/p2p/net/swarm"
+	"github.com/quic-go/quic-go"
 )
 
 func TestHost_StartsAndStopsWithMDNS(t *testing.T) {
@@ -28,5 +32,23 @@ func TestProbe_FindsBoxThatWasAnnouncedOnLocalNetwork(t *testing.T) {
 	survivor.Close()
 	if blank.Probe(t.Context(), survivor.Self()) {
 		t.Error("the announcement alone counts as an answer")
+	}
+}
+
+// The refusal has the form that go-libp2p gave to real dials on a busy machine.
+func TestProbe_CountsARefusalThatOvertakesTheHandshake(t *testing.T) {
+	const connectionGated = 0x1007
+	for name, tc := range map[string]struct {
+		quicErr error
+		want    bool
+	}{
+		"refused by the other box": {&quic.ApplicationError{Remote: true, ErrorCode: connectionGated, ErrorMessage: "connection gated"}, true},
+		"refused by this box":      {&quic.ApplicationError{ErrorCode: connectionGated}, false},
+		"no answer":                {&quic.IdleTimeoutError{}, false},
+	} {
+		dialErr := &swarm.DialError{Cause: swarm.ErrAllDialsFailed, DialErrors: []swarm.TransportError{{Cause: io.EOF}, {Cause: tc.quicErr}}}
+		if got := isRefusalAfterHandshake(fmt.Errorf("failed to dial: %w", dialErr)); got != tc.want {
+			t.Errorf("%s: got %t, want %t", name, got, tc.want)
+		}
 	}
 }

@@ -2,11 +2,14 @@ package p2p
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/network"
 	ma "github.com/multiformats/go-multiaddr"
+	"github.com/quic-go/quic-go"
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/netaddr"
@@ -45,8 +48,8 @@ func (h *Host) Probe(ctx context.Context, box ident.BoxID) bool {
 	for ctx.Err() == nil {
 		mayAnnounce := h.cfg.EnableMDNS && time.Since(startedAt) < probeRetryDelay // the host may just have started
 		addrs := slices.Concat(h.strangerAddrs(box), h.directoryAddrs(box))
-		_ = h.dialNonMember(ctx, box, addrs) // both sides refuse the connection
-		if h.IsConnected(box) || h.accessPolicy.hasAnsweredProbe(box) {
+		err := h.dialNonMember(ctx, box, addrs) // both sides refuse the connection
+		if h.IsConnected(box) || h.accessPolicy.hasAnsweredProbe(box) || isRefusalAfterHandshake(err) {
 			return true
 		}
 		if !mayAnnounce && h.isIPFSUnavailable(startedAt) {
@@ -55,6 +58,12 @@ func (h *Host) Probe(ctx context.Context, box ident.BoxID) bool {
 		h.WaitForRoute(ctx, box, probeRetryDelay)
 	}
 	return false
+}
+
+// isRefusalAfterHandshake reports whether a dial has failed because the other box closed the finished
+// QUIC connection at once. If this box is slow, that happens before it can record the handshake.
+func isRefusalAfterHandshake(dialErr error) bool {
+	return errors.Is(dialErr, &quic.ApplicationError{Remote: true, ErrorCode: quic.ApplicationErrorCode(network.ConnGated)})
 }
 
 // rememberStranger keeps the announced addresses of a box outside the circle. mDNS reports a box only
