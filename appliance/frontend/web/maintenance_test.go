@@ -443,6 +443,7 @@ func TestRetire_BoxLeavesCircle(t *testing.T) {
 	b.Get("/box/retire").WantHTML("@retire.button")
 	b.PostForm("/box/retire", "box-name", "Mabel", "password", testPassword)
 	b.waitForText("/box/retire", "@retire.waiting.left|n=2")
+	b.Get("/box/retire").WantHTML(`data-live="/live/retire"`)
 	w.maintenance.blocker <- struct{}{}
 	b.waitForText("/box/retire", `<li class="now">Transferring tasks to the other boxes`)
 	b.PostForm("/box/stay").WantHTML("@retire.stays|box=Mabel")
@@ -455,7 +456,10 @@ func TestRetire_BoxLeavesCircle(t *testing.T) {
 	b.PostForm("/box/retire", "box-name", "Mabel", "password", testPassword)
 	b.waitForText("/box/retire", "@retire.done.text")
 	for _, path := range []string{"/box/retire", "/", "/login", "/claim", "/p"} { // the box has no accounts any more
-		w.newBrowser().Get(path).WantHTML("@retire.done", "Reset")
+		done := w.newBrowser().Get(path).WantHTML("@retire.done", "Reset")
+		if strings.Contains(done.Body, "data-live") {
+			t.Errorf("%s still polls; the box redirects each poll, so the page would reload for ever", path)
+		}
 	}
 }
 
