@@ -272,6 +272,9 @@ func (m *Machine) boardArgs() ([]string, error) {
 		}
 	}
 	if m.Board.Arch() == "arm64" {
+		// A Raspberry Pi has a random number generator, but the emulated processor has none. The kernel would
+		// gather timing noise instead, which can block the first boot in an emulator for more than ten minutes.
+		disk = append(disk, "-device", "virtio-rng-pci")
 		return append(disk, "-accel", "tcg,thread=multi", "-M", "virt", "-cpu", "cortex-a72", "-smp", "2", "-bios", cmp.Or(m.FirmwarePath, arm64FirmwarePath)), nil
 	}
 	if !m.Interactive && !m.UsesHostClock {
