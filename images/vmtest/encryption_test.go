@@ -28,7 +28,9 @@ const (
 	secretFileName = "where-the-hens-hide-their-eggs.txt"
 	secretContent  = "The eggs are behind the third bale of straw."
 	unlockAlarm    = `"unlock-approval"` // the code of the fault in a box's status
-	maxUnlockDelay = 5 * time.Second
+	// maxUnlockSlowdown limits the time of an encrypted start, as a multiple of an unencrypted one. It is
+	// usually 1.3. A limit in seconds would depend on how fast the host runs the emulator.
+	maxUnlockSlowdown = 1.5
 )
 
 // TestEncryption_PiImage encrypts a Raspberry Pi that already has a file. The box restarts without a
@@ -42,13 +44,17 @@ func TestEncryption_PiImage(t *testing.T) {
 	f.turnOnLocking()
 	f.checkRevealsNothing(f.box.DiskImagePath)
 	var delays []time.Duration
+	var slowdowns []float64
 	for range 5 { // the boxes take turns, so that the host's load affects both alike
-		delays = append(delays, f.timeRestart()-unencrypted.timeRestart())
+		with, without := f.timeRestart(), unencrypted.timeRestart()
+		delays = append(delays, with-without)
+		slowdowns = append(slowdowns, with.Seconds()/without.Seconds())
 	}
 	slices.Sort(delays)
+	slices.Sort(slowdowns)
 	t.Logf("encryption delayed the restarts by %v", delays)
-	if median := delays[len(delays)/2]; median > maxUnlockDelay {
-		t.Errorf("the median delay is %v, want at most %v", median, maxUnlockDelay)
+	if median := slowdowns[len(slowdowns)/2]; median > maxUnlockSlowdown {
+		t.Errorf("the median restart takes %.2f times as long with encryption, want at most %v", median, maxUnlockSlowdown)
 	}
 	if f.isFriendAlarmed() {
 		t.Error("a restart at home alarmed the keepers")
