@@ -139,6 +139,7 @@ func TestCommand_TimesOutWithoutQuorum(t *testing.T) {
 func TestUploadForwarding_WorksWithLevel1Peers(t *testing.T) {
 	withCircle(t, []string{"a", "b", "c"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		w := freeSpaceFixture{t, ctx, c, c.Box("a"), createSpace(t, ctx, c, 3)}
+		waitUntilAllVote(t, ctx, c.AllBoxes(), w.space) // while a is the only outgoing voter, b and c are no majority
 		w.ownerBox.SetFreeSpace(0)
 		w.checkWriteFits(randomBytes(1, smallFileSize), smallFileSize)
 		if err := w.ownerBox.Node.Space(w.space).CheckUploadFits(ctx, w.ownerBox.KeeperAccountID, 10e9); !errors.Is(err, raftnode.ErrOutdatedBox) {
