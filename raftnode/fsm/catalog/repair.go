@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"redhen/raftnode/fsm/visibility"
 	"redhen/raftnode/storage/kv"
 	"redhen/raftnode/storage/manifest"
 )
@@ -151,10 +152,28 @@ func (r *repairTxn) recreateEntry(n NodeID, at nodeLocation) {
 		r.get(contentKey(n), &c)
 		e.Size = c.Size
 	}
+	e.DeadProps = r.formerRestrictions(e)
 	for i := 2; at.RemovedAt == 0 && r.tx.Get(r.nameKeyFor(e.Dir, e.Name)) != nil; i++ {
 		e.Name = numberedName(at.Name, i)
 	}
 	r.storeEntry(e, at.RemovedAt)
+}
+
+// formerRestrictions returns the properties of an entry that had to be recreated. The values of its own
+// are lost, so it gets each restriction that was ever switched on or off for its node.
+func (r *repairTxn) formerRestrictions(e Entry) map[string][]byte {
+	versions := r.propVersions(e.Node)
+	wasChanged := func(name string) bool {
+		_, ok := versions[name]
+		return ok
+	}
+	switch {
+	case e.IsDir && wasChanged(notInPhotosProp):
+		return map[string][]byte{notInPhotosProp: []byte("1")}
+	case !e.IsDir && slices.ContainsFunc(visibility.WithholdingProps(), wasChanged):
+		return map[string][]byte{visibility.Prop: visibility.Hidden.Value()}
+	}
+	return nil
 }
 
 // storeEntry stores an entry and its location row. If removed is not zero, the entry goes into the

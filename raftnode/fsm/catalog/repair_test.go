@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"redhen/provision/testtier"
+	"redhen/raftnode/fsm/visibility"
 	"redhen/raftnode/storage/kv"
 )
 
@@ -50,6 +51,34 @@ func TestRepair_RebuildsFromRemainingRows(t *testing.T) {
 				t.Errorf("%s has %+v, at level %d", path, got, s.view().FormatLevel())
 			}
 		})
+	}
+}
+
+func TestRepair_KeepsRestrictionsOfLostEntries(t *testing.T) {
+	s := newScansSpace(t, 6, switchOffScans)
+	for _, name := range []string{"hidden", "reuploaded", "tagged", "nameless"} {
+		s.put(name, "x")
+	}
+	s.setProp("hidden", visibility.Prop, "hidden")
+	s.setProp("nameless", visibility.Prop, "hidden")
+	s.setProp("reuploaded", visibility.ReuploadedProp, "1")
+	s.setProp("tagged", "tag", "red")
+	nameless := s.stat("nameless").Node
+	for _, path := range []string{"hidden", "reuploaded", "tagged", "nameless", "a/scans", "a"} {
+		e := s.stat(path)
+		s.state.Delete(nameKey(e.Dir, e.Name))
+	}
+	s.state.Delete(locationKey(nameless))
+	Repair(s.state, repairWriteID, s.now)
+	checkInvariants(t, s.view())
+	found := LostAndFoundDirName + "/" + nameless.String()[:8]
+	for path, want := range map[string]bool{"hidden": true, "reuploaded": true, found: true, "tagged": false} {
+		if got := s.stat(path).IsWithheld(); got != want {
+			t.Errorf("%s: withheld is %t, want %t", path, got, want)
+		}
+	}
+	if !s.isSwitchedOff("a/scans") || s.isSwitchedOff("a") {
+		t.Error("the wrong directories are left out of Photos")
 	}
 }
 
