@@ -29,7 +29,6 @@ import (
 	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
-	"redhen/raftnode/storage/chunk"
 )
 
 // The tests in this file check the table "Who sees what comes back" in DESIGN.md.
@@ -293,21 +292,28 @@ func TestReaders_OfLostFiles(t *testing.T) {
 	})
 }
 
+// backUpWithheldPhotos backs up an album in which the member has commented on photos and then hidden them.
+// It returns their contents, which are small enough to lie in the file list.
+func (e albumEnv) backUpWithheldPhotos() (photos [][]byte, damage damageEnv) {
+	t, ctx, mia := e.t, e.t.Context(), e.viewOf("mia")
+	for i := range 20 {
+		at := fmt.Sprintf("/secret%d.jpg", i)
+		photos = append(photos, appliancetest.RandomBytes(byte(i), 12_000))
+		testkit.Value(mia.Put(ctx, at, bytes.NewReader(photos[i]), space.PutOptions{}))
+		reactions := testkit.Value(album.NewReactionStore(albumsOf(e.box), time.Now).ForFile(ctx, mia.Account(), e.album.SpaceName, at))
+		must(t, reactions.AddComment(ctx, "Please take this down", time.Now()))
+		e.hide(mia, at)
+	}
+	damage = damageEnv{t: t, dir: backupstest.AddDirectory(t, e.box)}
+	e.backUp()
+	return photos, damage
+}
+
 func TestReaders_FindNoTraceOfAWithheldPhoto(t *testing.T) {
 	withBrowseEnv(t, func(env browseEnv) {
 		e := albumEnv{env, env.shareAsInTable()}
-		t, ctx, mia := e.t, e.t.Context(), e.viewOf("mia")
-		var photos [][]byte // small enough to lie in the file list
-		for i := range 20 {
-			at := fmt.Sprintf("/secret%d.jpg", i)
-			photos = append(photos, appliancetest.RandomBytes(byte(i), 12_000))
-			testkit.Value(mia.Put(ctx, at, bytes.NewReader(photos[i]), space.PutOptions{}))
-			reactions := testkit.Value(album.NewReactionStore(albumsOf(e.box), time.Now).ForFile(ctx, mia.Account(), e.album.SpaceName, at))
-			must(t, reactions.AddComment(ctx, "Please take this down", time.Now()))
-			e.hide(mia, at)
-		}
-		damage := damageEnv{t: t, dir: backupstest.AddDirectory(t, e.box)}
-		e.backUp()
+		t := e.t
+		e.backUpWithheldPhotos()
 
 		for _, at := range []string{"Summer", "Summer/" + space.ReactionsFolder} {
 			if got := pathsOf(e.list(backupapi.BackupFilesRequest{As: "robin", Path: at})); len(got) > 0 {
@@ -321,26 +327,38 @@ func TestReaders_FindNoTraceOfAWithheldPhoto(t *testing.T) {
 		if strings.ReplaceAll(withheld.Failure, "secret1", "secretX") != absent.Failure {
 			t.Errorf("a withheld name gives %q, but an absent one %q", withheld.Failure, absent.Failure)
 		}
+	})
+}
 
-		// A fetch meets the damage when it reads the one photo that the album shows.
+// The borders between the pieces of a list differ from run to run, so the test loses each piece in turn.
+// The first ones have the names, without which a comment ends up outside its folder.
+func TestReaders_GetNothingWithheldFromADamagedList(t *testing.T) {
+	withBrowseEnv(t, func(env browseEnv) {
+		e := albumEnv{env, env.shareAsInTable()}
+		t, ctx, mia := e.t, e.t.Context(), e.viewOf("mia")
+		photos, damage := e.backUpWithheldPhotos()
 		saved := damage.lists(0)
-		pieces := testkit.Value(saved.Objects.Pieces(ctx, saved.Index.Spaces[e.album.ID]))
-		photosIn := func(h chunk.Hash) (indexes []int) {
+		unnamedCount := 0
+		for i, h := range testkit.Value(saved.Objects.Pieces(ctx, saved.Index.Spaces[e.album.ID])) {
 			piece := testkit.Value(saved.Objects.Chunk(ctx, h))
-			for i, photo := range photos {
-				if bytes.Contains(piece, photo) {
-					indexes = append(indexes, i)
-				}
+			// A fetch meets the damage when it reads the one photo that the album shows.
+			inPiece := slices.IndexFunc(photos, func(photo []byte) bool { return bytes.Contains(piece, photo) })
+			shown := fmt.Sprintf("/secret%d.jpg", max(inPiece, 0))
+			testkit.Value(mia.SetProps(ctx, shown, map[string][]byte{photometa.VisibilityProp: nil}, space.WriteOptions{}))
+			undo := damage.lose(h)
+			f := e.fetchPath("robin", "Summer")
+			if inPiece >= 0 && f.MissingCount == 0 && f.Failure == "" {
+				t.Errorf("piece %d: the fetch reports no loss", i)
 			}
-			return indexes
+			if f.Files > 1 || slices.ContainsFunc(f.Missing, func(at string) bool { return at != shown }) {
+				t.Errorf("piece %d: the fetch copies %d files and names %q, but the album shows only %s", i, f.Files, f.Missing, shown)
+			}
+			unnamedCount += f.MissingCount - len(f.Missing)
+			undo()
+			e.hide(mia, shown)
 		}
-		fullest := slices.MaxFunc(pieces, func(a, b chunk.Hash) int { return len(photosIn(a)) - len(photosIn(b)) })
-		shown := fmt.Sprintf("/secret%d.jpg", photosIn(fullest)[0])
-		testkit.Value(mia.SetProps(ctx, shown, map[string][]byte{photometa.VisibilityProp: nil}, space.WriteOptions{}))
-		damage.lose(fullest)
-		f := e.fetchPath("robin", "Summer")
-		if f.MissingCount < 2 || slices.ContainsFunc(f.Missing, func(at string) bool { return at != shown }) {
-			t.Errorf("a fetch from a damaged list counts %d files, and names %q", f.MissingCount, f.Missing)
+		if unnamedCount == 0 {
+			t.Error("no fetch has counted a withheld photo as lost")
 		}
 	})
 }

@@ -80,8 +80,15 @@ func (t Tree) Withholds(ctx context.Context, at string, e catalog.Entry) bool {
 	if !t.MayWithhold() {
 		return false
 	}
+	top, _, _ := strings.Cut(at[1:], "/")
 	// No view of an album shows this folder, which also has the comments on withheld photos.
-	if top, _, _ := strings.Cut(at[1:], "/"); strings.EqualFold(top, space.ReactionsFolder) {
+	if strings.EqualFold(top, space.ReactionsFolder) {
+		return true
+	}
+	// An entry that has lost its place may be such a comment. A file that has lost its author has also lost
+	// the link to its original, which may have been hidden or deleted since.
+	isUnknown := top == catalog.LostAndFoundDirName || (!e.IsDir && e.Author == "")
+	if isUnknown && t.Backup.DamageOf(t.ID) != nil {
 		return true
 	}
 	return t.IsWithheld(ctx, t.record, e)
