@@ -43,6 +43,7 @@ func withFreeSpaceFixture(t *testing.T, boxes string, fn func(w freeSpaceFixture
 	withCircleConfig(t, shortProtection, strings.Fields(boxes), func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, len(c.AllBoxes()))
 		w := freeSpaceFixture{t, ctx, c, c.Box("a"), createSpace(t, ctx, c, len(c.AllBoxes()))}
+		waitUntilAllVote(t, ctx, c.AllBoxes(), w.space) // while a is the only outgoing voter, the others are no majority
 		w.must(c.RaiseFormatLevel(ctx, 2))
 		fn(w)
 	})

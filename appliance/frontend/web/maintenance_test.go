@@ -456,10 +456,8 @@ func TestRetire_BoxLeavesCircle(t *testing.T) {
 	b.PostForm("/box/retire", "box-name", "Mabel", "password", testPassword)
 	b.waitForText("/box/retire", "@retire.done.text")
 	for _, path := range []string{"/box/retire", "/", "/login", "/claim", "/p"} { // the box has no accounts any more
-		done := w.newBrowser().Get(path).WantHTML("@retire.done", "Reset")
-		if strings.Contains(done.Body, "data-live") {
-			t.Errorf("%s still polls; the box redirects each poll, so the page would reload for ever", path)
-		}
+		// The box redirects each poll, so a page that polls would reload for ever.
+		w.newBrowser().Get(path).WantHTML("@retire.done", "Reset").WantNo("data-live")
 	}
 }
 
