@@ -23,6 +23,10 @@ import (
 const (
 	slowStartGrowthFactor = 1.5 // minimum factor by which the congestion window grows per round trip while the delay is below a third of the target
 	stripedGrowthFactor   = 1.3 // replaces slowStartGrowthFactor while data is striped
+	// slowStartHoldRTTs is the number of round trips without slow start after a probe was queued for longer
+	// than maxTargetDelay. The shrunken window empties the queue for a moment, and slow start would then
+	// overshoot again, in a cycle that can last until bulk data next pauses.
+	slowStartHoldRTTs = 4
 	// windowSmoothing is the part of the way to its target that the window moves at each probe (gamma
 	// in FAST TCP). Without it, the window oscillates on a long path.
 	windowSmoothing = 0.3
@@ -88,6 +92,7 @@ type pacer struct {
 	isDraining        bool      // that pause began after the latest probe
 	peakWindow        float64   // the largest congestion window since that pause
 	lastUnsaturatedAt time.Time // when a probe last found the link not saturated
+	lastOvershootAt   time.Time // when the queueing delay last exceeded maxTargetDelay
 	wasQueued         bool      // a probe since the last call of TakeQueueState was queued
 	wasNearlyEmpty    bool      // a probe since that call was queued for less than half the target delay
 	wasLimitedByDelay bool      // since that call, the queue has stopped the window of striped data from growing
@@ -272,17 +277,19 @@ func (p *pacer) handleProbeReply(number uint64, now, arrived time.Time) bool {
 		return true // the probe may have waited for the link's congestion window
 	}
 	p.updateQueueState(now, m, p.delays.record(arrived.Sub(m.sentAt), rtt, m.isAfterDrain))
-	p.congestionWindow = max(min(p.nextCongestionWindow(m), maxCongestionWindow), minCongestionWindow)
+	p.congestionWindow = max(min(p.nextCongestionWindow(now, m), maxCongestionWindow), minCongestionWindow)
 	return true
 }
 
-// updateQueueState notes for TakeQueueState and queueDelay that the probe m was queued for wait.
-// The caller must hold p.mu.
+// updateQueueState notes that the probe m was queued for wait. The caller must hold p.mu.
 func (p *pacer) updateQueueState(now time.Time, m sentProbe, wait time.Duration) {
 	p.wasQueued = p.wasQueued || p.delays.queueDelay() > 0
 	p.wasNearlyEmpty = p.wasNearlyEmpty || wait < p.delays.target()/2
 	if !p.delays.isSaturated() {
 		p.lastUnsaturatedAt = now
+	}
+	if p.delays.queueDelay() > maxTargetDelay {
+		p.lastOvershootAt = now
 	}
 	// The window stops growing when the queue holds one segment more than the target.
 	excess := p.delays.queueDelay() - p.delays.target()
@@ -294,13 +301,14 @@ func (p *pacer) updateQueueState(now time.Time, m sentProbe, wait time.Duration)
 // nextCongestionWindow returns the size of the congestion window in bytes after the reply to the delay probe
 // m. A window that was not fully used does not grow, and a window shrinks by at most half. The
 // caller must hold p.mu.
-func (p *pacer) nextCongestionWindow(m sentProbe) float64 {
+func (p *pacer) nextCongestionWindow(now time.Time, m sentProbe) float64 {
 	delay, targetDelay := p.delays.queueDelay(), p.delays.target()
 	used := min(m.windowBytes, usedWindowFactor*float64(m.bytesInFlight))
 	growth := 1 + (targetDelay-delay).Seconds()/max(p.rtt, maxTargetDelay).Seconds()
 	target := used*growth + minPacedSegmentSize // the extra segment makes flows on one link converge to equal shares
+	maySlowStart := now.Sub(p.lastOvershootAt) > slowStartHoldRTTs*p.rtt
 	switch {
-	case !p.isStriping && slices.Max(p.delays.samples) < targetDelay/3:
+	case !p.isStriping && maySlowStart && slices.Max(p.delays.samples) < targetDelay/3:
 		return max(p.congestionWindow, target, min(m.windowBytes*slowStartGrowthFactor, 2*float64(m.bytesInFlight)))
 	case p.isStriping && delay < targetDelay/3:
 		target = max(target, used*stripedGrowthFactor)
