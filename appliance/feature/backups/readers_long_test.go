@@ -338,7 +338,7 @@ func TestReaders_GetNothingWithheldFromADamagedList(t *testing.T) {
 		t, ctx, mia := e.t, e.t.Context(), e.viewOf("mia")
 		photos, damage := e.backUpWithheldPhotos()
 		saved := damage.lists(0)
-		unnamedCount := 0
+		mostMissing := 0
 		for i, h := range testkit.Value(saved.Objects.Pieces(ctx, saved.Index.Spaces[e.album.ID])) {
 			piece := testkit.Value(saved.Objects.Chunk(ctx, h))
 			// A fetch meets the damage when it reads the one photo that the album shows.
@@ -347,17 +347,21 @@ func TestReaders_GetNothingWithheldFromADamagedList(t *testing.T) {
 			testkit.Value(mia.SetProps(ctx, shown, map[string][]byte{photometa.VisibilityProp: nil}, space.WriteOptions{}))
 			undo := damage.lose(h)
 			f := e.fetchPath("robin", "Summer")
-			if inPiece >= 0 && f.MissingCount == 0 && f.Failure == "" {
-				t.Errorf("piece %d: the fetch reports no loss", i)
+			readableCount := 1
+			if inPiece >= 0 {
+				readableCount = 0
+				if f.MissingCount == 0 && f.Failure == "" {
+					t.Errorf("piece %d: the fetch reports no loss", i)
+				}
 			}
-			if f.Files > 1 || slices.ContainsFunc(f.Missing, func(at string) bool { return at != shown }) {
+			if f.Files > readableCount || slices.ContainsFunc(f.Missing, func(at string) bool { return at != shown }) {
 				t.Errorf("piece %d: the fetch copies %d files and names %q, but the album shows only %s", i, f.Files, f.Missing, shown)
 			}
-			unnamedCount += f.MissingCount - len(f.Missing)
+			mostMissing = max(mostMissing, f.MissingCount)
 			undo()
 			e.hide(mia, shown)
 		}
-		if unnamedCount == 0 {
+		if mostMissing < 2 {
 			t.Error("no fetch has counted a withheld photo as lost")
 		}
 	})
