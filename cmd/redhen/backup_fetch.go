@@ -60,17 +60,25 @@ func showFetchProgress(line *progressLine, f backupapi.BackupFetch) {
 func (a *app) printBackupFetch(f backupapi.BackupFetch) error {
 	text := fmt.Sprintf("Copied %s from the backup of %s to %s.", pluralize(f.Files, "file"), f.BackupTime.Local().Format("2006-01-02 15:04"), f.Folder)
 	switch {
+	case f.Failure != "" && len(f.Missing) > 0:
+		return &api.Error{Code: "backup-fetch", Message: f.Failure + "\n" + describeMissingFiles(f)}
 	case f.Failure != "":
 		return &api.Error{Code: "backup-fetch", Message: f.Failure}
 	case f.Folder == "":
 		return errors.New("the box restarted; repeat the command to copy the rest")
-	case f.MissingCount > 0 && f.IsIncomplete:
-		list := fmt.Sprintf("Not backed up yet in this incomplete backup (%d):\n  %s", f.MissingCount, strings.Join(f.Missing, "\n  "))
-		return &api.Error{Code: "backup-fetch", Message: text + "\n" + list}
 	case f.MissingCount > 0:
-		return &api.Error{Code: "backup-fetch", Message: fmt.Sprintf("%s\nDamaged or missing in this backup (%d):\n  %s", text, f.MissingCount, strings.Join(f.Missing, "\n  "))}
+		return &api.Error{Code: "backup-fetch", Message: text + "\n" + describeMissingFiles(f)}
 	}
 	return a.printResult(f, func(w io.Writer) { fmt.Fprintln(w, text) })
+}
+
+// describeMissingFiles lists the files that the backup could not supply.
+func describeMissingFiles(f backupapi.BackupFetch) string {
+	reason := "Damaged or missing in this backup"
+	if f.IsIncomplete {
+		reason = "Not backed up yet in this incomplete backup"
+	}
+	return fmt.Sprintf("%s (%d):\n  %s", reason, f.MissingCount, strings.Join(f.Missing, "\n  "))
 }
 
 // endOfDate returns the end of a typed day in this computer's time zone. If a time follows the day, it

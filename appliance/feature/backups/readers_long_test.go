@@ -350,8 +350,8 @@ func TestReaders_GetNothingWithheldFromADamagedList(t *testing.T) {
 			readableCount := 1
 			if inPiece >= 0 {
 				readableCount = 0
-				if f.MissingCount == 0 && f.Failure == "" {
-					t.Errorf("piece %d: the fetch reports no loss", i)
+				if f.Failure == "" {
+					t.Errorf("piece %d: the fetch does not warn that files may be missing", i)
 				}
 			}
 			if f.Files > readableCount || slices.ContainsFunc(f.Missing, func(at string) bool { return at != shown }) {
