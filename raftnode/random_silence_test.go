@@ -183,8 +183,12 @@ func (s *silenceScenario) areSilentBoxesMarked() (all bool) {
 	return all
 }
 
-// hasVoters reports whether a reachable leader of the shard has the given numbers of voters.
+// hasVoters reports whether a reachable leader of the shard has the given numbers of voters. It is false
+// during a swap of voters, because the shard then still needs a majority of the outgoing ones.
 func (s *silenceScenario) hasVoters(shard ident.ShardID, total, online int) bool {
+	if slices.ContainsFunc(s.reachableBoxes(), func(b *raftnodetest.Box) bool { return b.Node.IsInJointConfig(shard) }) {
+		return false
+	}
 	return slices.ContainsFunc(s.reachableBoxes(), func(b *raftnodetest.Box) bool {
 		sh, missing, missingOnline := shardStatusAt(s.T, s.ctx, b, shard), total, online
 		for _, m := range sh.Members {
