@@ -346,6 +346,15 @@ func (s *lossStory) isNamed(b *appliancetest.Box, file storyFile) bool {
 	return slices.ContainsFunc(b.RaftNode().LostFiles(shard), func(f catalog.SearchResult) bool { return "/"+f.Path == file.path })
 }
 
+// isNamedSoon allows for a box that has just given up its replica, and asks another box for the names
+// within five seconds.
+func (s *lossStory) isNamedSoon(b *appliancetest.Box, file storyFile) bool {
+	if !s.isNamed(b, file) {
+		time.Sleep(6 * time.Second)
+	}
+	return s.isNamed(b, file)
+}
+
 // sourceOf returns a reachable place that has a content, or "" if there is none.
 func (s *lossStory) sourceOf(data []byte) string {
 	for _, b := range s.boxes {
@@ -367,8 +376,11 @@ func (s *lossStory) wantEveryFileToOpenOrBeNamed() {
 			s.t.Errorf("%v is lost, although the story has not removed its piece", file)
 		}
 		for _, b := range s.boxes {
-			if isNamed := s.isNamed(b, file); isNamed != (source == "") {
-				s.t.Errorf("%s names %v as lost: %t, and its source is %q", b.Name, file, isNamed, source)
+			if source == "" && !s.isNamedSoon(b, file) {
+				s.t.Errorf("%s does not name %v as lost", b.Name, file)
+			}
+			if source != "" && s.isNamed(b, file) {
+				s.t.Errorf("%s names %v as lost, which %s has", b.Name, file, source)
 			}
 		}
 		for _, b := range s.boxes {
