@@ -69,10 +69,7 @@ func FuzzDecodeAsk(f *testing.F) {
 // addresses, and must limit the rate and concurrency of such tests.
 func TestDialBack_RefusesForeignAddressesAndLimitsRate(t *testing.T) {
 	a, b := newTestHost(t, Config{}), newTestHost(t, Config{})
-	formCircle(t, a, b)
-	startHost(t, a)
-	startHost(t, b)
-	waitForDirectLink(t, a, b)
+	startAndDial(t, a, b)
 	victim := mustParseAddrs("8.0.0.9:4717")
 	if _, ok, err := a.requestDialBack(t.Context(), b.Self(), victim); ok || err != nil {
 		t.Errorf("called somebody else: %v, %v", ok, err)

@@ -205,10 +205,7 @@ func TestRun_StopsWhileDialling(t *testing.T) {
 func BenchmarkOpen(b *testing.B) {
 	x, y := newTestHost(b, Config{}), newTestHost(b, Config{})
 	y.Handle("/test/echo/1", AllowMembers, echoHandler)
-	formCircle(b, x, y)
-	startHost(b, x)
-	startHost(b, y)
-	waitForDirectLink(b, x, y)
+	startAndDial(b, x, y)
 	for b.Loop() {
 		if got, err := sendAndReceive(b, x, y.Self(), "/test/echo/1", "x"); err != nil || got != "x" {
 			b.Fatal(got, err)

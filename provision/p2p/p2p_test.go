@@ -169,10 +169,7 @@ func TestHost_MembersExchangeData(t *testing.T) {
 		from <- who
 		echoHandler(ctx, who, s)
 	})
-	formCircle(t, a, b)
-	startHost(t, a)
-	startHost(t, b)
-	waitForDirectLink(t, a, b)
+	startAndDial(t, a, b)
 	got, err := sendAndReceive(t, a, b.Self(), "/test/echo/1", "cluck")
 	if err != nil || got != "cluck" {
 		t.Errorf("got %q, %v", got, err)
@@ -206,14 +203,11 @@ func TestHost_RejectsUnknownPeerOnAllProtocols(t *testing.T) {
 		h.Handle("/test/members/1", AllowMembers, echoHandler)
 		h.Handle("/test/anyone/1", AllowPairing, echoHandler)
 	}
-	formCircle(t, a, b)
+	startAndDial(t, a, b)
 	// The stranger considers itself a member, but the other hosts do not.
 	stranger.AddAddrHints(a.Self(), a.Addrs()...)
 	stranger.SetMembers(membersOf(a, b, stranger))
-	for _, h := range []*Host{a, b, stranger} {
-		startHost(t, h)
-	}
-	waitForDirectLink(t, a, b)
+	startHost(t, stranger)
 	to := PairingTarget{Box: a.Self(), Addrs: a.Addrs()}
 	if err := stranger.ConnectPairingPartner(t.Context(), to); err == nil {
 		for _, p := range stranger.candidateProtocols(a.Self()) {
@@ -317,10 +311,7 @@ func TestHost_DepartedBoxMayOnlyRejoin(t *testing.T) {
 
 func TestSetMembers_DisconnectsRemovedMember(t *testing.T) {
 	a, b := newTestHost(t, Config{}), newTestHost(t, Config{})
-	formCircle(t, a, b)
-	startHost(t, a)
-	startHost(t, b)
-	waitForDirectLink(t, a, b)
+	startAndDial(t, a, b)
 	a.SetMembers(membersOf(a))
 	waitFor(t, b, "link lost", func() bool { return b.linkStateTo(a.Self()) == LinkDown })
 	if _, err := a.Open(t.Context(), b.Self(), "/x"); !errors.Is(err, p2papi.ErrNotMember) {
