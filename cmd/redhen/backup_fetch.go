@@ -60,10 +60,15 @@ func showFetchProgress(line *progressLine, f backupapi.BackupFetch) {
 func (a *app) printBackupFetch(f backupapi.BackupFetch) error {
 	text := fmt.Sprintf("Copied %s from the backup of %s to %s.", pluralize(f.Files, "file"), f.BackupTime.Local().Format("2006-01-02 15:04"), f.Folder)
 	switch {
-	case f.Failure != "" && len(f.Missing) > 0:
-		return &api.Error{Code: "backup-fetch", Message: f.Failure + "\n" + describeMissingFiles(f)}
 	case f.Failure != "":
-		return &api.Error{Code: "backup-fetch", Message: f.Failure}
+		message := f.Failure
+		if f.Files > 0 {
+			message = text + "\n" + message
+		}
+		if len(f.Missing) > 0 {
+			message += "\n" + describeMissingFiles(f)
+		}
+		return &api.Error{Code: "backup-fetch", Message: message}
 	case f.Folder == "":
 		return errors.New("the box restarted; repeat the command to copy the rest")
 	case f.MissingCount > 0:

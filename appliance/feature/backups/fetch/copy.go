@@ -171,7 +171,8 @@ func (j *job) addMissing(src string) {
 
 // reportListDamage adds the files of the job that a damaged list has cost. For a folder, it returns an
 // error if it knows of none, because the list may have lost files together with their names. It does the
-// same for a folder of an album, whose count lacks the files that the tree withholds because of the damage.
+// same in an album or a shared folder, where the count lacks the files that the tree withholds because of
+// the damage.
 func (j *job) reportListDamage(ctx context.Context) error {
 	damage := j.tree.Backup.DamageOf(j.tree.ID)
 	if damage == nil {
