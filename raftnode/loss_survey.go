@@ -24,7 +24,7 @@ const maxLossRetryDelay = 5 * time.Minute
 // every box of the circle, also those without a replica, and then the archive. It keeps what turns up,
 // and records what all of them have denied.
 type lossSurveyor struct {
-	core     *nodeCore
+	chunkSources
 	loop     *raftLoop
 	proposer *entryProposer
 	wakeCh   chan struct{}
@@ -69,10 +69,13 @@ func (s *lossSurveyor) surveyAll(ctx context.Context) (err error) {
 	return err
 }
 
-func (s *lossSurveyor) isOffline(box ident.BoxID) bool { return !s.core.peerTracker.IsOnline(box) }
+// chunkSources asks everything that must deny a chunk before it counts as lost.
+type chunkSources struct{ core *nodeCore }
+
+func (s chunkSources) isOffline(box ident.BoxID) bool { return !s.core.peerTracker.IsOnline(box) }
 
 // otherBoxes returns the boxes that must deny a chunk, and the length of the roster that lists them.
-func (s *lossSurveyor) otherBoxes() (boxes []ident.BoxID, rosterLen uint64) {
+func (s chunkSources) otherBoxes() (boxes []ident.BoxID, rosterLen uint64) {
 	roster := circlestate.ReadRoster(s.core.circleReader)
 	if roster == nil {
 		return nil, 0
@@ -154,7 +157,7 @@ func (s *lossSurveyor) surveyContents(ctx context.Context, space ident.ShardID, 
 
 // askAllSources fetches chunks from the given boxes or the archive, and returns those that all have
 // denied. It fails if any source has not answered.
-func (s *lossSurveyor) askAllSources(ctx context.Context, space ident.ShardID, boxes []ident.BoxID, hs []chunk.Hash) ([]chunk.Hash, error) {
+func (s chunkSources) askAllSources(ctx context.Context, space ident.ShardID, boxes []ident.BoxID, hs []chunk.Hash) ([]chunk.Hash, error) {
 	err := s.core.contentStore.fetchMissingChunks(ctx, space, boxes, hs)
 	if !errors.Is(err, chunk.ErrMissing) {
 		return nil, err

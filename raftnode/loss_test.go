@@ -472,3 +472,49 @@ func TestLoss_RetiringBoxHandsOverWhatHasTurnedUp(t *testing.T) {
 		})
 	}
 }
+
+// TestLoss_UnsentFileCommitsAsLost damages the only copy of a write that one box has acknowledged alone. The
+// writes that depend on it must still reach the other houses, and all boxes must name the file as lost.
+func TestLoss_UnsentFileCommitsAsLost(t *testing.T) {
+	for name, c := range map[string]struct {
+		size     int
+		restarts bool
+	}{
+		"after a restart":       {40_000, true},
+		"while the box runs":    {40_000, false},
+		"one of several chunks": {chunk.MaxSize + 1, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withLossFixture(t, "a b c", 3, func(f lossFixture) {
+				a := f.circle.Box("a")
+				f.isolate("a")
+				mustPut(f.T, f.ctx, a, f.space, "unsent", randomBytes(3, c.size))
+				_, _, err := a.Move(f.ctx, f.space, "unsent", "renamed")
+				f.must(err)
+				file, err := a.Stat(f.ctx, f.space, "renamed")
+				f.must(err)
+				damaged, err := a.ChunkStore.Get(file.Content.Chunks[0])
+				f.must(err)
+				f.deleteChunkEverywhere(damaged)
+				if c.restarts {
+					f.restart(a)
+				}
+				f.circle.Box("c").Stop()
+				f.circle.Network.Heal()
+				time.Sleep(2 * time.Minute)
+				if got := shardStatusAt(f.T, f.ctx, a, f.space).PendingWriteCount; got != 2 {
+					f.Fatalf("%d writes are pending while a box that may have the chunk is offline, want 2", got)
+				}
+
+				f.must(f.circle.Box("c").Start())
+				time.Sleep(2 * time.Minute)
+				if got := shardStatusAt(f.T, f.ctx, a, f.space).PendingWriteCount; got != 0 {
+					f.Fatalf("%d writes are still pending", got)
+				}
+				f.waitForRecord(damaged)
+				f.waitForLostPaths("renamed")
+				f.waitUntilComplete()
+			})
+		})
+	}
+}

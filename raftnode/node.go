@@ -130,7 +130,7 @@ func newNode(cfg Config) (*Node, error) {
 	n.backlogReporter = &backlogReporter{core: b, spaces: n.spaces}
 	n.branchMerger = &branchMerger{core: b, proposer: n.proposer, planner: n.placementPlanner, stateTransfer: n.stateTransfer, spaceRegistry: n.spaces}
 	n.denialAuditor = newDenialAuditor(b)
-	n.lossSurveyor = &lossSurveyor{core: b, loop: n.loop, proposer: n.proposer, wakeCh: make(chan struct{}, 1)}
+	n.lossSurveyor = &lossSurveyor{chunkSources: chunkSources{b}, loop: n.loop, proposer: n.proposer, wakeCh: make(chan struct{}, 1)}
 	n.lossResolver = &lossResolver{core: b, loop: n.loop, proposer: n.proposer, archiveWake: make(chan struct{}, 1)}
 	n.lostFileLister = &lostFileLister{core: b}
 	n.gcRoots = &gcRoots{

@@ -223,8 +223,8 @@ func (s *Space) sendUntilResolved(nodeCtx context.Context, p *outbox.PendingWrit
 //
 // After a power cut, the journal may contain a write that had already completed, and whose chunks
 // have since been garbage collected. Such a write is proposed without its chunks. If the space
-// remembers the write, it reports the original outcome. Otherwise it does not apply the write,
-// because no replica has the chunks.
+// remembers the write, it reports the original outcome. Otherwise the chunks may be lost; see
+// [Space.replicateLostContent]. That never applies to a write whose author still waits for its outcome.
 func (s *Space) proposeWrite(ctx context.Context, w catalog.Write) (entry.Result, error) {
 	if s.core.circleReader.isSpacePurged(s.id) {
 		return entry.Result{WriteOutcome: catalog.Outcome{Status: catalog.NotFound}}, nil
@@ -233,12 +233,24 @@ func (s *Space) proposeWrite(ctx context.Context, w catalog.Write) (entry.Result
 		return entry.Result{}, ErrOutdatedBox
 	}
 	holders, err := s.replicateChunks(ctx, w.Op.Content)
-	if errors.Is(err, chunk.ErrMissing) && !s.outbox.IsCurrentIncarnation(w.ID.Incarnation) {
-		holders, err = nil, nil
+	lacksChunks, isReplayed := errors.Is(err, chunk.ErrMissing), !s.outbox.IsCurrentIncarnation(w.ID.Incarnation)
+	if lacksChunks && isReplayed {
+		res, err := s.proposeWithHolders(ctx, w, nil)
+		if err != nil || res.WriteOutcome.Status != catalog.TooFewHolders {
+			return res, err
+		}
+	}
+	if lacksChunks && (isReplayed || w.EarlyAck) {
+		holders, err = s.replicateLostContent(ctx, *w.Op.Content)
 	}
 	if err != nil {
 		return entry.Result{}, err
 	}
+	return s.proposeWithHolders(ctx, w, holders)
+}
+
+// proposeWithHolders proposes a write whose chunks are stored at the given replicas.
+func (s *Space) proposeWithHolders(ctx context.Context, w catalog.Write, holders []ident.ReplicaID) (entry.Result, error) {
 	body, err := catalog.EncodeWrite(w)
 	if err != nil {
 		return entry.Result{}, err
