@@ -1,6 +1,7 @@
 package raftnode_test
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,6 +18,7 @@ import (
 // checkFinalInvariants checks the guarantees of the package at the end of a run, after all faults
 // have been healed.
 func (te *testEnv) checkFinalInvariants() {
+	te.allowLostContents()
 	for _, what := range []struct {
 		name string
 		ok   func() (bool, error)
@@ -246,7 +248,11 @@ func (te *testEnv) checkContent(b *raftnodetest.Box, v catalog.FileVersion, k ac
 	r := b.Node.Space(te.space).Open(te.ctx, v.Content)
 	defer r.Close()
 	got := make([]byte, len(k.content))
-	if _, err := r.ReadAt(got, 0); err != nil || string(got) != k.content || r.Size() != int64(len(k.content)) {
+	_, err := r.ReadAt(got, 0)
+	if errors.Is(err, chunk.ErrNoOtherCopy) && te.isLossExcused(k) {
+		return
+	}
+	if err != nil || string(got) != k.content || r.Size() != int64(len(k.content)) {
 		te.Errorf("read %s at %s: %v, want %d bytes %.10q, got %.10q", k.id, b.Name, err, len(k.content), k.content, got)
 	}
 }

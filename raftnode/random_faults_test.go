@@ -404,6 +404,19 @@ func (te *testEnv) excuseLocalWrites(b *raftnodetest.Box) {
 	te.lastLossyRun[b.Name] = b.RunGeneration()
 }
 
+// allowLostContents raises the circle to the format level of loss records if writes stay pending after a
+// disk has lied. That disk may have lost the only copy of a content, whose write cannot commit at a lower
+// level.
+func (te *testEnv) allowLostContents() {
+	if !*lyingDisksFlag || len(te.lastLossyRun) == 0 {
+		return
+	}
+	time.Sleep(2 * time.Minute)
+	if isResolved, _ := te.c.AllWritesResolved(te.ctx, te.space); !isResolved { // the caller checks again
+		requireNoErrors(te.T, te.c.RaiseFormatLevel(te.ctx, circlestate.LostChunksMinFormatLevel))
+	}
+}
+
 // injectLogLoss has a box lose its Raft log and nothing else. No acknowledged write may be lost.
 func (te *testEnv) injectLogLoss(b, _ *raftnodetest.Box) {
 	te.waitForRecovery("the healing")
