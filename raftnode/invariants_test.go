@@ -249,7 +249,7 @@ func (te *testEnv) checkContent(b *raftnodetest.Box, v catalog.FileVersion, k ac
 	defer r.Close()
 	got := make([]byte, len(k.content))
 	_, err := r.ReadAt(got, 0)
-	if errors.Is(err, chunk.ErrNoOtherCopy) && te.isLossExcused(k) {
+	if *lyingDisksFlag && errors.Is(err, chunk.ErrNoOtherCopy) && te.isLossExcused(k) { // see allowLostContents
 		return
 	}
 	if err != nil || string(got) != k.content || r.Size() != int64(len(k.content)) {

@@ -518,3 +518,22 @@ func TestLoss_UnsentFileCommitsAsLost(t *testing.T) {
 		})
 	}
 }
+
+// TestLoss_UnsentFileWaitsForAnUploadAtLevel5 covers a circle with an older box, which has no loss records.
+func TestLoss_UnsentFileWaitsForAnUploadAtLevel5(t *testing.T) {
+	withLossFixtureAt(t, circlestate.LostChunksMinFormatLevel-1, "a b c", 3, func(f lossFixture) {
+		a, unsent := f.circle.Box("a"), randomBytes(3, 40_000)
+		f.isolate("a")
+		mustPut(f.T, f.ctx, a, f.space, "unsent", unsent)
+		f.deleteChunkEverywhere(unsent)
+		f.circle.Network.Heal()
+		time.Sleep(2 * time.Minute)
+		if got := shardStatusAt(f.T, f.ctx, a, f.space).PendingWriteCount; got != 1 {
+			f.Fatalf("%d writes are pending, want 1", got)
+		}
+
+		mustPut(f.T, f.ctx, a, f.space, "unsent", unsent)
+		waitUntilOK(f.T, f.ctx, "no pending write", func() (bool, error) { return f.circle.AllWritesResolved(f.ctx, f.space) })
+		mustGet(f.T, f.ctx, f.circle.Box("b"), f.space, "unsent", unsent)
+	})
+}
