@@ -158,3 +158,38 @@ func TestCheck_ReplacesADamagedObjectAlthoughAnOlderKeyHasAnIntactOne(t *testing
 		}
 	})
 }
+
+// A reader begins with the key of the last object that it has read. It must still find the replacement of
+// a damaged object, or else every check would report that damage again, and pruning would stay on hold.
+func TestCheck_AcceptsAReplacementWithANewerKey(t *testing.T) {
+	for name, addIntactVersion := range map[string]func(*story){
+		"an older key has an intact object": func(s *story) {
+			testkit.Value(s.ReplaceCode(s.t.Context(), anna))
+			s.sendWithoutCommit("photo")
+		},
+		"an intact object is set aside": func(s *story) {
+			s.disk.failReads(s.objectFiles("photo")[0], 6) // the errors end after the check has replaced it
+			testkit.Must(s.t, s.Check(s.t.Context(), s.target.ID))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newStory(t, diskSeed)
+				s.backUpLater()
+				addIntactVersion(s)
+				s.write("letter", "l") // it gets the key of the object that is damaged below
+				s.backUpLater()
+				s.damage("spoil", s.objectFiles("photo")[0], spoilObject)
+				testkit.Value(s.ReplaceCode(t.Context(), anna))
+				testkit.Must(t, s.Check(t.Context(), s.target.ID))
+
+				reader := format.NewReader(s.source(), testkit.Value(s.keys()).Keys)
+				testkit.Value(reader.Chunk(t.Context(), s.files["letter"].Chunks[0]))
+				_, bad, err := reader.Inspect(t.Context(), s.files["photo"].Chunks[0], false)
+				if err != nil || len(bad) > 0 {
+					t.Errorf("after the check, the damaged objects are %v: %v", bad, err)
+				}
+			})
+		})
+	}
+}

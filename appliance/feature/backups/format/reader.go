@@ -88,38 +88,59 @@ func (r *Reader) readAnyCopy(ctx context.Context, h chunk.Hash) ([]byte, error) 
 
 // readCopy reads a chunk's object, or its second copy, with the key of any generation. It also returns
 // the damaged objects that it has met.
-func (r *Reader) readCopy(ctx context.Context, source Source, h chunk.Hash, isCopy bool) (_ []byte, bad []Name, _ error) {
+//
+// It first tries the key of the last object. Unless that finds an intact object, it goes through the keys
+// from the newest to the oldest, so that it does not report damage that a newer object has replaced.
+func (r *Reader) readCopy(ctx context.Context, source Source, h chunk.Hash, isCopy bool) (data []byte, bad []Name, _ error) {
+	if len(r.keys) == 0 {
+		return nil, nil, ErrIncomplete
+	}
+	recent := int(r.recent.Load())
+	data, recentErr := readObject(ctx, source, r.keys[recent], h, isCopy)
+	if !IsLost(recentErr) {
+		return data, nil, recentErr
+	}
 	failure := ErrIncomplete
-	first := int(r.recent.Load())
-	badOfOlder := 0
-	for i := range r.keys {
-		i = (first + i) % len(r.keys)
-		if i == 0 {
-			badOfOlder = len(bad)
+	for i, key := range r.keys {
+		err := recentErr
+		if i != recent {
+			data, err = readObject(ctx, source, key, h, isCopy)
 		}
-		name := r.keys[i].nameOf(h, isCopy)
-		sealed, err := getWithRetry(ctx, source, name)
-		if errors.Is(err, fs.ErrNotExist) {
+		switch {
+		case err == nil:
+			r.recent.Store(int64(i))
+			return data, bad, nil
+		case errors.Is(err, ErrIncomplete):
 			continue
-		}
-		if err != nil && !IsUnreadable(err) {
+		case !errors.Is(err, ErrDamaged):
 			return nil, bad, err
 		}
-		if data, ok := r.keys[i].open(sealed, name[:]); ok && chunk.Sum(data) == h {
-			r.recent.Store(int64(i))
-			if i < first { // this object has replaced those of the older generations that were tried first
-				bad = bad[badOfOlder:]
-			}
-			return data, bad, nil
-		}
+		name := key.nameOf(h, isCopy)
 		bad = append(bad, name)
 		failure = ErrDamaged
-		data, found, err := readSetAside(ctx, source, r.keys[i], name, h)
-		if found || err != nil {
-			return data, bad, err
+		if setAside, found, err := readSetAside(ctx, source, key, name, h); found || err != nil {
+			return setAside, bad, err
 		}
 	}
 	return nil, bad, failure
+}
+
+// readObject reads the object that a chunk, or its second copy, has with one key. Its errors are those of
+// [Reader.Chunk].
+func readObject(ctx context.Context, source Source, key objectKey, h chunk.Hash, isCopy bool) ([]byte, error) {
+	name := key.nameOf(h, isCopy)
+	sealed, err := getWithRetry(ctx, source, name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, ErrIncomplete
+	}
+	if err != nil && !IsUnreadable(err) {
+		return nil, err
+	}
+	data, ok := key.open(sealed, name[:])
+	if !ok || chunk.Sum(data) != h {
+		return nil, ErrDamaged
+	}
+	return data, nil
 }
 
 // WithOlderNames returns the name of an object of the chunk h, and that object's names in all earlier
