@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
+	"fmt"
 	"time"
 
 	"redhen/provision/ident"
@@ -41,11 +42,28 @@ func (p *entryProposer) commitCommand(ctx context.Context, c circlestate.Command
 	if c.RequiredLevel() > p.circleReader.CircleFormatLevel() {
 		return circlestate.Outcome{}, ErrOutdatedBox
 	}
+	rep := p.replicas.get(ident.CircleShard) // a divergence replaces it
 	res, err := p.proposeAndWait(ctx, ident.CircleShard, entry.CommandResultKey(c.ID), entry.Entry{Kind: entry.KindCommand, Body: b})
 	if err != nil {
 		return circlestate.Outcome{}, err
 	}
+	if res.CommandOutcome.Code != circlestate.Done && hasDiverged(rep) {
+		return circlestate.Outcome{}, errRefusedAfterDivergence
+	}
 	return res.CommandOutcome, nil
+}
+
+// errRefusedAfterDivergence replaces the refusal of a command during which the local replica has diverged.
+// The branch may have an earlier attempt that succeeded, so that its merge still carries out the command.
+var errRefusedAfterDivergence = fmt.Errorf("%w: the circle's histories have yet to be merged", ErrCommitTimeout)
+
+// hasDiverged reports whether a replica, which may be nil, was found to differ from the leader's.
+func hasDiverged(rep *replica) bool {
+	if rep == nil {
+		return false
+	}
+	status := rep.publishedRaftStatus.Load()
+	return status != nil && status.diverged
 }
 
 // syncCircleCommitIndex makes the commit index of the circle shard durable, and waits briefly for
