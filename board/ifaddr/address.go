@@ -49,7 +49,7 @@ const (
 //
 // If the router is replaced while the link stays up, RunDHCP drops the old addresses, routes and
 // name servers, and obtains a new lease. That takes about a minute. It keeps the address for as
-// long as no DHCP server answers.
+// long as no DHCP server answers. RunDHCP also obtains a new lease if the route to the subnet is missing.
 func RunDHCP(ctx context.Context, log *slog.Logger, program, iface string, priority RoutePriority) error {
 	watcher := leaseWatcher{iface: iface, knownRouters: map[string]bool{}}
 	for {

@@ -14,8 +14,8 @@ import (
 // DHCP offer.
 const leaseCheckInterval = 5 * time.Second
 
-// leaseWatcher notices that a lease belongs to a router that has been replaced. gokrazy's dhcp
-// program does not: it sleeps until the renewal time, and it never removes an address.
+// leaseWatcher notices that a lease belongs to a router that has been replaced, or that it has lost its
+// route. gokrazy's dhcp program does not: it sleeps until the renewal time, and it never removes an address.
 type leaseWatcher struct {
 	iface string
 	// knownRouters holds the hardware addresses from which the router has answered. It is a set
@@ -38,6 +38,9 @@ func (w *leaseWatcher) waitUntilObsolete(ctx context.Context) {
 		if addrs, err := netlink.AddrList(link, syscall.AF_INET); err == nil && len(addrs) > 1 {
 			return // the dhcp program has obtained a new address
 		}
+		if lacksSubnetRoute(link) {
+			return
+		}
 		router, hardwareAddr := probeRouter(link)
 		switch {
 		case router == nil: // there is no lease yet
@@ -54,6 +57,25 @@ func (w *leaseWatcher) waitUntilObsolete(ctx context.Context) {
 			return // a new router has the address of the old one, and does not know the lease
 		}
 	}
+}
+
+// lacksSubnetRoute reports whether a link has an IPv4 address but no route to that address's subnet.
+//
+// gokrazy's dhcp program changes the metric of that route by adding a new route and deleting the one
+// with metric 0. It does so when it gets a lease, and in another goroutine when the link's state changes.
+// A link whose state is "unknown", such as that of many USB adapters, seems to change one second after
+// the start. If both goroutines do this at once, the second deletion removes the new route, because
+// metric 0 matches any. The kernel adds the route again only after the address has been removed.
+func lacksSubnetRoute(link netlink.Link) bool {
+	addrs, err := netlink.AddrList(link, syscall.AF_INET)
+	if err != nil || len(addrs) == 0 {
+		return false
+	}
+	if ones, bits := addrs[0].Mask.Size(); ones == 0 || ones == bits {
+		return false // the kernel adds no route for such an address
+	}
+	routes, err := netlink.RouteList(link, syscall.AF_INET)
+	return err == nil && !slices.ContainsFunc(routes, func(r netlink.Route) bool { return r.Gw == nil })
 }
 
 // probeRouter returns the IPv4 router of a link, or nil, and the router's hardware address, or ""

@@ -154,3 +154,17 @@ func TestRunDHCP_KeepsAddressWhileRouterIsOff(t *testing.T) {
 		waitForState(t, []string{"10.0.1.50/24", "default via 10.0.1.1", "nameserver 10.0.1.53", "2001:db8::7"}, "10.0.1.60")
 	}
 }
+
+// The dhcp program can delete the route to the subnet, as lacksSubnetRoute explains. The default route
+// exists only if the program has added it before.
+func TestRunDHCP_RestoresLostSubnetRoute(t *testing.T) {
+	if startBox(t) {
+		startRouter(t, 1, "10.0.1", 50)
+		routes := []string{"10.0.1.0/24 dev port", "default via 10.0.1.1"}
+		waitForState(t, routes)
+		for _, loss := range []string{"route del 10.0.1.0/24", "route flush dev port"} {
+			boardtest.RunIP(t, loss)
+			waitForState(t, routes)
+		}
+	}
+}
