@@ -47,7 +47,7 @@ func (p *entryProposer) commitCommand(ctx context.Context, c circlestate.Command
 	if err != nil {
 		return circlestate.Outcome{}, err
 	}
-	if res.CommandOutcome.Code != circlestate.Done && hasDiverged(rep) {
+	if res.CommandOutcome.Code != circlestate.Done && rep != nil && rep.hasDiverged() {
 		return circlestate.Outcome{}, errRefusedAfterDivergence
 	}
 	return res.CommandOutcome, nil
@@ -56,15 +56,6 @@ func (p *entryProposer) commitCommand(ctx context.Context, c circlestate.Command
 // errRefusedAfterDivergence replaces the refusal of a command during which the local replica has diverged.
 // The branch may have an earlier attempt that succeeded, so that its merge still carries out the command.
 var errRefusedAfterDivergence = fmt.Errorf("%w: the circle's histories have yet to be merged", ErrCommitTimeout)
-
-// hasDiverged reports whether a replica, which may be nil, was found to differ from the leader's.
-func hasDiverged(rep *replica) bool {
-	if rep == nil {
-		return false
-	}
-	status := rep.publishedRaftStatus.Load()
-	return status != nil && status.diverged
-}
 
 // syncCircleCommitIndex makes the commit index of the circle shard durable, and waits briefly for
 // that. Readers of the circle state see only committed entries. Without the index, a box that

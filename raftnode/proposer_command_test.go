@@ -51,5 +51,12 @@ func TestRollback_CommandOnABranchIsNotReportedAsRefused(t *testing.T) {
 			}
 			return nil
 		}))
+
+		// After the merge, a refusal is reported as such again.
+		share := &circlestate.SetMember{Space: s.space, Account: "0000000000000002", Permission: circlestate.PermissionView}
+		refusal, err := s.boxA.Node.ProposeCommand(s.ctx, circlestate.Command{SetMember: share})
+		if err != nil || refusal.Code != circlestate.NotFound {
+			s.Errorf("a share with an unknown account has the outcome %q and the error %v", refusal.Code, err)
+		}
 	})
 }
