@@ -193,6 +193,9 @@ func TestList_NewCodeOpensOlderSnapshotsButNotTheReverse(t *testing.T) {
 	if _, err := NewReader(store, old).Chunk(t.Context(), chunk.Sum([]byte("after"))); err != ErrIncomplete {
 		t.Errorf("the old keys find a new chunk: %v", err)
 	}
+	if _, err := NewReader(store, nil).Chunk(t.Context(), chunk.Sum([]byte("before"))); !errors.Is(err, ErrIncomplete) {
+		t.Errorf("a reader without keys finds a chunk: %v", err)
+	}
 	for want, headers := range map[error][][]byte{ErrWrongCode: {store.headers[0], nil}, ErrDamaged: {nil}, ErrTooNew: {[]byte("redhen backup 2\n")}} {
 		if _, err := List(t.Context(), &memoryStore{headers: headers}, NewKeys().Code()); err != want {
 			t.Errorf("List = %v, want %v", err, want)
