@@ -9,7 +9,7 @@ import (
 )
 
 // The steps with routes are those of two goroutines of gokrazy's dhcp program that change the metric at
-// the same time (changeRoutePriority in cmd/dhcp/dhcp.go).
+// the same time (in its function changeRoutePriority).
 func TestLacksSubnetRoute(t *testing.T) {
 	enterNetworkNamespace(t)
 	runIPCommands(t, "link add lan type veth peer name port", "link set lan up", "link set port up")
